@@ -164,6 +164,9 @@ Order with_broken(Order order, const std::vector<std::string>& names, const std:
 /// the groups separate nobody, or if both ends of the link are the same member.
 base::Result<Aim> aim(const Order& order, const std::vector<std::string>& names,
                       const std::string& leader);
+/// Whether `heal` of these members ends a partition. It does if all others are on one side.
+/// Otherwise the partition stays as it is, since it is a fault of no single member.
+bool ends_partition(const Aim& partition, const std::vector<std::size_t>& healed);
 /// The faults that the order injects. Empty if its act works in another way.
 std::vector<Injection> injections(const Order& order, const Aim& aim);
 

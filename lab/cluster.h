@@ -194,6 +194,8 @@ class Cluster final : private kj::TaskSet::ErrorHandler {
   /// Ends whatever was done to a member. It is started if it is down, goes on if it is paused or
   /// starved, and loses its faults. Errors: those of start() and fault().
   base::Status heal(std::size_t i);
+  /// Waits until a member that was started a moment ago takes faults. Errors: those of fault().
+  base::Status await_listening(std::size_t i);
   /// Does what `holdfast init` does, with the members that do not wait to be added. It gives up
   /// when one of them has ended. Errors: those of client::found_cluster().
   base::Status found(std::uint64_t timeout_ms);

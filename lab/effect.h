@@ -32,6 +32,8 @@ class Effect {
   /// For acts that do something again and again. Returns after how many ms it must be called next;
   /// 0: never.
   virtual std::uint64_t go_on(Scene&) { return 0; }
+  /// Cuts its links again at this member, which has lost its faults.
+  virtual base::Status cut_again(Scene&, std::size_t /*member*/) { return {}; }
   /// What shows at the victims, while the act lasts, that it took effect. Empty: nothing shows it.
   virtual std::vector<std::string> prove(Scene& scene) = 0;
   virtual base::Status end(Scene& scene) = 0;

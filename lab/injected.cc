@@ -47,6 +47,16 @@ class Injected final : public Effect {
     return Status::ok();
   }
 
+  Status cut_again(Scene& scene, std::size_t member) override {
+    for (const Injection& each : injections_) {
+      if (each.member != member || each.change.name != "cut-link") continue;
+      const auto set = scene.cluster.fault(member, each.change);
+      if (!set.is_ok()) return set.status();
+      processes_[member] = scene.cluster.node(member).process;
+    }
+    return Status::ok();
+  }
+
   std::vector<std::string> prove(Scene& scene) override {
     std::vector<std::string> proofs;
     for (const std::size_t i : members_) {

@@ -350,6 +350,13 @@ base::Result<Aim> aim(const Order& order, const std::vector<std::string>& names,
   return aim;
 }
 
+bool ends_partition(const Aim& partition, const std::vector<std::size_t>& healed) {
+  std::set<std::size_t> sides;
+  for (std::size_t i = 0; i < partition.group_of.size(); ++i)
+    if (std::ranges::count(healed, i) == 0) sides.insert(partition.group_of[i]);
+  return sides.size() < 2;
+}
+
 std::vector<Injection> injections(const Order& order, const Aim& aim) {
   const Deed& deed = order.act->deed;
   if (deed.inject != nullptr) return deed.inject(order, aim);

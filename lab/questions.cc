@@ -96,21 +96,23 @@ base::Result<std::vector<client::Fault>> Cluster::fault(std::size_t i, client::F
 }
 
 base::Status Cluster::heal(std::size_t i) {
-  constexpr std::uint64_t kUntilItListensMs = 10'000, kBetweenMs = 50;
   if (!runs(i)) return start(i);  // the new process has no faults
   (void)resume(i);
   client::FaultChange clear;
   clear.kind = client::FaultChange::Kind::kClear;
-  for (;;) {
-    const base::Status status = fault(i, clear).status();
-    if (!status.is_ok() && !runs(i)) return start(i);  // it has just ended
-    // A process that was started a moment ago does not listen yet.
-    const std::uint64_t age_ms = now_ms() - cares_[i].started_ms;
-    const bool may_listen_soon = status.code() == base::Code::kUnavailable && runs(i) &&
-                                 age_ms < kUntilItListensMs * options_.time_scale;
-    if (!may_listen_soon) return status;
+  base::Status status = await_listening(i);
+  if (status.is_ok()) status = fault(i, clear).status();
+  return !status.is_ok() && !runs(i) ? start(i) : status;  // it may have just ended
+}
+
+base::Status Cluster::await_listening(std::size_t i) {
+  constexpr std::uint64_t kUntilItListensMs = 10'000, kBetweenMs = 50;
+  while (now_ms() - cares_[i].started_ms < kUntilItListensMs * options_.time_scale) {
+    const base::Status status = fault(i, {}).status();
+    if (status.code() != base::Code::kUnavailable || !runs(i)) return status;
     sleep_ms(kBetweenMs);
   }
+  return {};
 }
 
 base::Status Cluster::found(std::uint64_t timeout_ms) {

@@ -22,6 +22,10 @@ bool needs_leader(const Order& order) {
   });
 }
 
+bool is_partition(const Order& order) {
+  return order.act->reach == Reach::kGroups;
+}
+
 bool damages_files(const Act& act) {
   return act.is("bit-flip") || act.is("truncate") || act.is("wipe") || act.is("lose-volume") ||
          act.is("old-copy");
@@ -44,7 +48,7 @@ bool spares_majority(const Statuses& statuses, const Aim& aim) {
 
 }  // namespace
 
-base::Result<std::string> Troubles::carry_out(const Order& said) {
+base::Result<std::string> Troubles::carry_out(const Order& said, Order* named) {
   if (said.is_load())
     return base::Status(base::Code::kInvalidArgument, "there is no load here that could change");
   look();
@@ -56,10 +60,15 @@ base::Result<std::string> Troubles::carry_out(const Order& said) {
   if (!aimed.is_ok()) return aimed.status();
   const std::vector<std::size_t>& victims = aimed.value().victims;
   const std::string names = names_of(aimed.value());
+  if (named != nullptr) *named = with_names(order, cluster.names(), led_by);
   base::Status status;
   if (order.act->is("heal")) {
     status = heal(victims);
-    if (status.is_ok()) return "every fault of " + names + " has ended";
+    const bool is_parted = std::ranges::any_of(troubles_, is_partition, &Trouble::order);
+    if (status.is_ok()) {
+      return "every fault of " + names + " has ended" +
+             (is_parted ? ". The partition stays; `heal` without a name ends it" : "");
+    }
   } else if (order.act->ends_others()) {
     for (std::size_t i = 0; i < victims.size() && status.is_ok(); ++i)
       status = order.act->is("restart") ? restart(victims[i]) : cluster.resume(victims[i]);
@@ -87,10 +96,10 @@ base::Status Troubles::begin(const Order& order, const Aim& aim) {
   for (const std::size_t i : aim.victims) {
     Aim one = aim;
     if (!is_shared) one.victims = {i};
-    Trouble trouble{make_effect(order, one), one.victims, order, base::wall_ms()};
+    Trouble trouble{make_effect(order, one), one, order, base::wall_ms()};
     const base::Status begun = trouble.effect->begin(scene_);
     if (!begun.is_ok()) return begun;
-    for (const std::size_t victim : trouble.victims) {
+    for (const std::size_t victim : trouble.aim.victims) {
       const Node& node = scene_.cluster.node(victim);
       trouble.left.push_back({node.process, node.state});
     }
@@ -111,16 +120,16 @@ void Troubles::go_on() {
 
 void Troubles::look() {
   for (Trouble& trouble : troubles_)
-    for (std::size_t i = 0; i < trouble.victims.size(); ++i)
-      if (!is_as_left(scene_.cluster.node(trouble.victims[i]), trouble.left[i]))
+    for (std::size_t i = 0; i < trouble.aim.victims.size(); ++i)
+      if (!is_as_left(scene_.cluster.node(trouble.aim.victims[i]), trouble.left[i]))
         trouble.left[i].is_over = true;
 }
 
 std::vector<Standing> Troubles::standing() const {
   std::vector<Standing> all;
   for (const Trouble& trouble : troubles_) {
-    for (std::size_t i = 0; i < trouble.victims.size(); ++i) {
-      const std::size_t victim = trouble.victims[i];
+    for (std::size_t i = 0; i < trouble.aim.victims.size(); ++i) {
+      const std::size_t victim = trouble.aim.victims[i];
       if (!trouble.left[i].is_over && is_as_left(scene_.cluster.node(victim), trouble.left[i]))
         all.push_back({trouble.order.act, trouble.order.text(), victim, trouble.since_ms});
     }
@@ -158,13 +167,48 @@ base::Status Troubles::heal(const std::vector<std::size_t>& victims) {
   };
   for (const std::size_t i : victims) note(scene_.cluster.heal(i));
   const auto is_over = [&](const Trouble& trouble) {
-    return std::includes(victims.begin(), victims.end(), trouble.victims.begin(),
-                         trouble.victims.end());
+    if (is_partition(trouble.order)) return ends_partition(trouble.aim, victims);
+    return std::includes(victims.begin(), victims.end(), trouble.aim.victims.begin(),
+                         trouble.aim.victims.end());
   };
-  for (Trouble& trouble : troubles_)
-    if (is_over(trouble)) note(trouble.effect->end(scene_));
+  bool has_joined = false;
+  for (Trouble& trouble : troubles_) {
+    if (!is_over(trouble)) continue;
+    note(trouble.effect->end(scene_));
+    has_joined = has_joined || is_partition(trouble.order);
+  }
   std::erase_if(troubles_, is_over);
+  note(keep_partitions(victims));
+  if (has_joined) note(keep_cuts());
   return status;
+}
+
+base::Status Troubles::keep_partitions(const std::vector<std::size_t>& healed) {
+  for (Trouble& trouble : troubles_) {
+    if (!is_partition(trouble.order)) continue;
+    for (const std::size_t i : healed) {
+      // A process that has only just started does not listen yet.
+      const bool is_new = scene_.cluster.node(i).process != trouble.left[i].process;
+      base::Status status = is_new ? scene_.cluster.await_listening(i) : base::Status();
+      if (status.is_ok()) status = trouble.effect->cut_again(scene_, i);
+      if (!status.is_ok()) return status;
+      trouble.left[i] = {scene_.cluster.node(i).process, scene_.cluster.node(i).state};
+    }
+  }
+  return {};
+}
+
+/// A member ends all its cuts together. So the end of a partition has ended other cuts, too.
+base::Status Troubles::keep_cuts() {
+  for (Trouble& trouble : troubles_) {
+    for (std::size_t i = 0; i < trouble.left.size(); ++i) {
+      const std::size_t victim = trouble.aim.victims[i];
+      if (trouble.left[i].is_over || scene_.cluster.node(victim).state == "paused") continue;
+      if (base::Status status = trouble.effect->cut_again(scene_, victim); !status.is_ok())
+        return status;
+    }
+  }
+  return {};
 }
 
 }  // namespace lab

@@ -28,8 +28,8 @@ class Troubles {
       : random_(seed), scene_{cluster, random_}, keeps_data_(keeps_data) {}
 
   /// Returns what was done, in words for people. Errors: those of aim(), and what could not be
-  /// done.
-  base::Result<std::string> carry_out(const Order& order);
+  /// done. `named`, if not null, gets the order with names in the place of roles.
+  base::Result<std::string> carry_out(const Order& order, Order* named = nullptr);
   /// Continues the acts that do something again and again. To be called every few milliseconds.
   void go_on();
   /// What is wrong now, in the order in which it was done. An act stands at a member as long as the
@@ -46,7 +46,7 @@ class Troubles {
   };
   struct Trouble {
     std::unique_ptr<Effect> effect;
-    std::vector<std::size_t> victims;
+    Aim aim;
     Order order;
     std::uint64_t since_ms = 0;
     std::vector<Left> left = {};  // one for each victim
@@ -59,6 +59,8 @@ class Troubles {
   static bool is_as_left(const Node& node, const Left& left);
   base::Status begin(const Order& order, const Aim& aim);
   base::Status heal(const std::vector<std::size_t>& victims);
+  base::Status keep_partitions(const std::vector<std::size_t>& healed);
+  base::Status keep_cuts();
   base::Status restart(std::size_t victim);
 
   base::Random random_;

@@ -69,6 +69,12 @@ base::Status Steps::take(const lab::Order& said) {
   } else if (injections.empty()) {
     for (const std::size_t i : victims) act(order, i);
   }
+  if (order.act->reach == lab::Reach::kGroups) partitions_.emplace_back(order, aim.value());
+  if (!order.act->is("heal")) return base::Status::ok();
+  std::erase_if(partitions_,
+                [&](const auto& each) { return ends_partition(each.second, victims); });
+  for (const auto& [partition, sides] : partitions_)
+    (void)inject(lab::injections(partition, sides));
   return base::Status::ok();
 }
 
@@ -86,6 +92,7 @@ void Steps::note(const lab::Order& order, const std::vector<std::size_t>& victim
 
 void Steps::heal_all() {
   starved_.clear();
+  partitions_.clear();
   cluster().heal();
 }
 

@@ -44,7 +44,8 @@ class Steps {
   OfferedLoad offered_{simulation_};
   std::vector<std::string> names_;
   std::vector<std::string> broken_;  // the nodes to which something was done, the first one first
-  std::map<std::size_t, std::uint64_t> starved_;  // nodes, and their share in percent
+  std::map<std::size_t, std::uint64_t> starved_;             // nodes, and their share in percent
+  std::vector<std::pair<lab::Order, lab::Aim>> partitions_;  // that stand
 };
 
 }  // namespace sim
