@@ -138,7 +138,7 @@ function draw_chart(svg, model) {
           rx: run.kind === "follows" ? 3 : 4,
         }),
       );
-      const trouble = band ? FAULTS[band.verb].is : "in trouble";
+      const trouble = band ? fault_of(band.verb).is : "in trouble";
       const label =
         { leads: "leads", "leads troubled": `leads, ${trouble}`, trouble }[run.kind] ?? "";
       if (label && to - from > 12 + 7 * label.length)

@@ -2,15 +2,15 @@
 // timestamps around a clock that was set back.
 "use strict";
 
-const BURST_SECONDS = { least: 12, most: 24 };
+const FEWEST_SECONDS = 12;
 
 /// Two bars for each second: the writes that were offered, and those that succeeded in time.
 function draw_burst(figure, model) {
-  const seconds = model.story.told.has("offer") ? model.offered.slice(-BURST_SECONDS.most) : [];
+  const seconds = model.offer?.seconds ?? [];
   figure.hidden = !seconds.length;
   if (!seconds.length) return;
   const svg = figure.querySelector("svg");
-  const step = svg.clientWidth / Math.max(BURST_SECONDS.least, seconds.length);
+  const step = svg.clientWidth / Math.max(FEWEST_SECONDS, seconds.length);
   const [top, bottom] = [13, svg.clientHeight - 14];
   const most = Math.max(1, ...seconds.flatMap(({ offered, goodput }) => [offered, goodput]));
   const y = (count) => bottom - ((bottom - top) * count) / most;

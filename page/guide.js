@@ -3,6 +3,7 @@
 "use strict";
 
 /// `steps`: those of the shipped scenario `name`, without its healing.
+/// `taught`: what holds in each run. `came`: what has happened in this one.
 /// `more`: what else to try.
 const LESSONS = [
   {
@@ -10,9 +11,8 @@ const LESSONS = [
     button: "Crash the leader",
     about: "All writes go through the leader. What if it crashes?",
     steps: ["500ms kill leader"],
-    taught:
-      "Its connections closed, so the others elected a leader at once, without waiting for a " +
-      "timeout. The new entries have a new term.",
+    taught: "Its connections closed, so the others did not have to wait for a timeout.",
+    came: ({ leader }) => `They elected ${leader}, and the new entries have a new term.`,
   },
   {
     name: "split-brain",
@@ -29,9 +29,8 @@ const LESSONS = [
     button: "Set its clock back",
     about: "The leader gives each write its timestamp. What if its clock is an hour behind?",
     steps: ["500ms skew-clock leader --by -1h"],
-    taught:
-      "A hybrid logical clock never runs backwards, so the timestamps stayed in order. The leader " +
-      "found that its clock differs from the majority’s, and handed over.",
+    taught: "A hybrid logical clock never runs backwards, so the timestamps stayed in order.",
+    came: (model) => succession(model, "found that its clock differs from the majority’s"),
   },
   {
     name: "cascading-failure",
@@ -44,15 +43,15 @@ const LESSONS = [
       "expect goodput at least 70% after 9s",
     ],
     taught: "Retries can keep a store down long after a burst.",
+    came: refusals,
   },
   {
     name: "gray-failure",
     button: "Let the leader get stuck",
     about: "It still sends heartbeats, but finishes no work. Who notices?",
     steps: ["500ms stall leader --thread apply"],
-    taught:
-      "Heartbeats prove only that a member runs. The leader noticed that it applies no entry, " +
-      "and handed over.",
+    taught: "Heartbeats prove only that a member runs.",
+    came: (model) => succession(model, "noticed that it applies no entry"),
   },
 ];
 
@@ -61,15 +60,21 @@ const HEAL = "It stays broken until you click “Heal everything”, or the next
 const END = (most_clients) =>
   `Now it is your turn. Crash one member too many, or let ${most_clients} clients write.`;
 
-function refusals({ offered }) {
-  const count = offered.reduce((all, { refused }) => all + refused, 0);
-  return count
-    ? `To prevent that, the members refused ${count} attempts that would have been too late.`
-    : "Members prevent that by refusing writes that would be too late, but these refused none.";
+function succession(model, noticed) {
+  return model.incident().some(({ what }) => what === "handed-over")
+    ? `The leader ${noticed}, and handed over.`
+    : `The leader did not hand over, so the others elected ${model.leader}.`;
+}
+
+function refusals({ offer: { refused, is_met } }) {
+  const what = `${refused} attempts that would have been too late`;
+  if (!is_met) return `The members refused ${what}, but in this run too few writes were in time.`;
+  if (refused) return `To prevent that, the members refused ${what}.`;
+  return "In this run the store recovered, although the members refused no write.";
 }
 
 class Guide {
-  /// `play(steps)` does the lines of a scenario to the cluster, and `heal()` mends it.
+  /// `play(lesson)` does its steps to the cluster, and `heal()` mends it.
   /// `most_clients`: the largest load that the page offers. `slower`: how to slow time down.
   constructor(root, { play, heal, most_clients, slower }) {
     this.root = root;
@@ -77,13 +82,11 @@ class Guide {
     this.play = play;
     this.heal = heal;
     this.slower = slower;
-    this.next = 0; // the lesson that comes next; -1: all are done
-    this.done = new Set();
     this.chosen = null; // what the visitor chose to try, until the cluster is well
     this.shown = null; // the lesson whose end the visitor may read
     this.victim = null; // who led when it began
     this.has_begun = false; // whether its members are broken already
-    this.taught_of = null; // the members that were broken when it ended
+    this.result = null; // {words, faults}: what came of it, and what was broken then
     this.taught = make("p");
     this.about = make("p", { className: "soft" });
     this.buttons = LESSONS.map(({ button, about }, i) => {
@@ -98,20 +101,18 @@ class Guide {
   choose(i) {
     this.heal();
     this.chosen = i;
-    this.shown = this.taught_of = null;
+    this.shown = this.result = null;
   }
 
   /// To be called with each frame.
   go_on(model) {
-    if (this.chosen === null || !model.is_well() || !model.verdict.healthy || model.waiting())
-      return;
+    const is_calm = model.is_well() && model.verdict.healthy && !model.is_busy && !model.offer?.goes_on;
+    if (this.chosen === null || !is_calm || model.waiting()) return;
     this.shown = this.chosen;
     this.victim = model.leader;
     this.has_begun = false;
-    this.done.add(this.chosen);
-    this.next = LESSONS.findIndex((_, i) => !this.done.has(i));
     this.chosen = null;
-    this.play(LESSONS[this.shown].steps);
+    this.play(LESSONS[this.shown]);
   }
 
   has_load() {
@@ -120,7 +121,7 @@ class Guide {
   /// Whether what the lesson teaches has happened.
   is_over(model) {
     if (this.shown === null || model.is_well()) return false;
-    if (this.has_load()) return model.story.told.has("offer") && !model.is_offering;
+    if (this.has_load()) return typeof model.offer?.is_met === "boolean";
     return model.has_settled() && model.leader !== this.victim;
   }
 
@@ -128,22 +129,24 @@ class Guide {
     // The lessons are about others that take over.
     this.root.hidden = model.voters().length < 3;
     // What was taught counts until the visitor heals the members, or breaks something else.
-    const broken = model.broken().join();
-    if (this.is_over(model)) this.taught_of ??= broken;
-    const is_healed = this.has_begun && !broken;
-    if (is_healed || (this.taught_of !== null && this.taught_of !== broken))
-      this.shown = this.taught_of = null;
-    this.has_begun = broken !== "";
-    const { taught, more } = LESSONS[this.shown] ?? {};
-    // Only an election that waits for a timeout gets slower.
-    const words = [taught, more, this.shown === 1 && this.slower, this.has_load() && refusals(model)];
-    write(this.taught, this.taught_of === null ? "" : words.filter(Boolean).join(" "));
-    const next = LESSONS[this.next] ? `Next: ${LESSONS[this.next].about}` : this.end;
-    const about = this.shown === null ? next : HEAL;
-    write(this.about, model.story.entries.length ? about : BEGIN);
+    const faults = [...model.faults.keys(), ...model.cuts.keys()].join();
+    if (!this.result && this.is_over(model)) {
+      const { taught, came, more } = LESSONS[this.shown];
+      // Only an election that waits for a timeout gets slower.
+      const words = [taught, came?.(model), more, this.shown === 1 && this.slower];
+      this.result = { words: words.filter(Boolean).join(" "), faults };
+    }
+    if ((this.has_begun && !faults) || (this.result && this.result.faults !== faults))
+      this.shown = this.result = null;
+    this.has_begun = faults !== "";
+    write(this.taught, this.result?.words ?? "");
+    const is_done = ({ name }) => model.lessons.includes(name);
+    const next = LESSONS.find((lesson) => !is_done(lesson));
+    const about = this.shown !== null ? HEAL : next ? `Next: ${next.about}` : this.end;
+    write(this.about, model.story.length ? about : BEGIN);
     this.buttons.forEach((button, i) => {
-      button.className = this.done.has(i) ? "done" : i === this.next ? "next" : "";
-      write(button.firstChild, this.done.has(i) ? "✓" : String(i + 1));
+      button.className = is_done(LESSONS[i]) ? "done" : LESSONS[i] === next ? "next" : "";
+      write(button.firstChild, is_done(LESSONS[i]) ? "✓" : String(i + 1));
     });
   }
 }

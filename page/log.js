@@ -13,17 +13,6 @@ function parting_of(a, b) {
   return Math.min(...[...a.terms, ...b.terms].map(({ first }) => first).filter(differs));
 }
 
-/// Which entries of the log `before` are gone in the same member's log `now`: {first, count}, or
-/// null. After a snapshot, `now` no longer has that place. Then the `others` tell what it holds.
-function replaced_in(before, now, others) {
-  const committed = others
-    .map((other) => [parting_of(before, other), Math.min(other.commit, now.commit)])
-    .filter(([index, commit]) => index <= commit);
-  const first = Math.min(parting_of(before, now), ...committed.map(([index]) => index));
-  if (first > before.last || first <= before.commit) return null;
-  return { first, count: before.last - first + 1 };
-}
-
 /// The entries of a log from `begin` on, as runs of one term that are all committed, or all not:
 /// {term, first, last, is_committed}.
 function runs_of(log, begin) {

@@ -1,6 +1,6 @@
-// What the page knows of the cluster. Takes the frames of source.js, and what was done to the
-// members. How healthy they are, only the verdict in the frames says.
-// Draws nothing. Times are microseconds, since 1970.
+// What the page knows of the cluster. Takes the frames of source.js. How healthy the members are,
+// only the verdict in the frames says. Draws nothing.
+// Times are microseconds, since 1970.
 "use strict";
 
 const SECOND = 1e6;
@@ -8,10 +8,15 @@ const BUCKET = SECOND / 10; // each column of the chart
 const SPAN = 20 * SECOND; // how far back the chart goes at most
 /// Clients write all the time, so a pause that is longer than this has a reason.
 const LONG_PAUSE = 0.12 * SECOND;
+/// Writes count as slow until none has been slow for so long.
+const STAYS_SLOW = 2 * SECOND;
 /// A log whose commit index has not moved for so long stands still.
 const STANDS = 0.6 * SECOND;
 /// Conditions that a member has for lack of the others.
 const LONELY = ["no-leader", "no-quorum", "isolated"];
+
+/// Since when leader and faults have been the same, and whether writes are slow with them.
+const new_pace = (stamp, since) => ({ stamp, since, is_slow: false, slow_at: 0, paused_at: -Infinity });
 
 class Model {
   constructor({ members, names, clients, read_only = false, time_scale = 1 }) {
@@ -21,18 +26,18 @@ class Model {
     this.names = names ?? Array.from({ length: members }, (_, i) => `n${i + 1}`);
     /// What the cluster has found out: see cli/playground/page_verdict.h.
     this.verdict = { healthy: false, writes: "unknown", out: [], conditions: [] };
-    this.revision = 0; // of the store, if the frames have no writes
-    this.story = new Story();
-    this.last_day = []; // what `holdfast why` tells, as entries of a story
+    this.story = []; // entries as in cli/playground/page_words.h, in the order of their times
+    this.gone = 0; // so many older entries are not kept
+    this.last_day = []; // what `holdfast why` tells, as such entries
+    this.story_version = 0; // counts the changes of these two
     this.faults = new Map(); // what was done to a member, and lasts: {verb, at, led}
-    /// Links that are cut now, by the order that cut them: {links, leader, end}. They heal together
-    /// with the member `end`.
-    this.cuts = new Map();
-    /// Every fault, for the chart: {member, verb, from, to}. Links have {order, end} and no member.
+    this.cuts = new Map(); // links that are cut now, by the order that cut them: {links, leader}
+    /// Every fault, for the chart: {key, member, verb, from, to}. Links have no member.
     this.bands = [];
-    this.offered = []; // the seconds of the newest open load: {second, offered, goodput, refused}
-    this.is_offering = false; // that load goes on
-    this.expected_goodput = []; // of that load: see read_goodput()
+    this.offer = null; // the open load of this incident: see cli/playground/page_burst.h
+    this.lessons = []; // the names of those that were played
+    this.can_save = false;
+    this.is_busy = false; // a scenario or a load goes on
     this.buckets = [];
     this.now = 0;
     this.begun = null; // the time of the first frame
@@ -45,14 +50,13 @@ class Model {
     /// are its `clocks`. `after` is the first that has a newer timestamp, and null until then.
     this.jump = null;
     this.last_write = 0; // when the last answer came
-    this.pause = 0; // the longest time without an answer since all was well
-    this.gap = 0; // the same since the last fault
+    this.pause = this.pause_beside = 0; // the longest time without an answer since all was well
+    this.pace = new_pace("", 0);
     this.healed_at = -Infinity;
     this.wrong = "";
-    this.is_lost = false; // whoever sends the frames has ended
+    this.is_lost = false; // no frames come
     // When etcd, which may run beside a playground, last answered; null: there is none.
     this.beside = null;
-    this.pause_beside = 0; // like `pause`
     /// As the newest frame has them: {name, runs, role, term, voted_for, commit, log, clocks,
     /// silent, membership}.
     /// `membership` is missing if nobody can come or go; else "voter", "learner" or "removed".
@@ -62,67 +66,79 @@ class Model {
   // ---- What comes in ----
 
   frame(frame) {
-    const before = this.now;
-    this.now = frame.at;
+    const { at, verdict, members, clients, wrong, offer, lessons = [], can_save, is_busy } = frame;
     // The relief begins when the cluster has recovered, too.
-    if (!this.verdict.healthy && this.healed_at > -Infinity) this.healed_at = frame.at;
-    this.verdict = frame.verdict;
-    this.begun ??= frame.at;
-    this.last_write ||= this.last_write_before(frame);
+    const is_recovering = !this.verdict.healthy || this.pace.is_slow;
+    if (!this.is_well() || (is_recovering && this.healed_at > -Infinity)) this.healed_at = at;
+    const bucket = this.bucket(at);
+    this.count_revisions(frame);
     this.take_clocks(frame);
-    this.members = frame.members;
-    if (frame.why?.length) this.last_day = frame.why.map(entry_of_why);
-    this.wrong = frame.wrong;
-    const leaders = frame.members.filter((member) => member.role === "leader");
-    leaders.sort((a, b) => b.term - a.term);
-    this.leader = leaders[0]?.name ?? null;
-    // An answer from before the election proves no second leader.
-    const [newest, old] = leaders.filter(({ silent }) => !silent);
-    const is_second = old?.term < newest?.term && !old.predates_leader;
-    this.old_leader = is_second && newest.name === this.leader ? old.name : null;
-    const bucket = this.bucket(frame.at);
-    if (frame.revision) this.count_revisions(frame.revision, before);
-    // A cluster has faults that the page was not told of.
-    this.story.begun ??= frame.events.find(is_news)?.at ?? null;
-    this.count_times_without_leader();
-    // What was heard and what was answered belong together, in the order of their times.
-    const events = [
-      ...frame.events.map((event) => [event.at, () => this.story.heard(event)]),
-      ...frame.writes.map(([at, took]) => [at, () => this.answered(at, took)]),
-    ];
-    for (const [, happen] of events.sort(([a], [b]) => a - b)) happen();
-    if (this.old_leader) this.story.two_leaders(frame.at, old, newest);
+    Object.assign(this, { now: at, verdict, members, clients, wrong, offer, lessons, can_save, is_busy });
+    this.is_lost = false;
+    this.begun ??= at;
+    this.pause = (frame.pause_ms ?? 0) * 1000;
+    this.pause_beside = (frame.pause_beside_ms ?? 0) * 1000;
+    // The page may be opened in the middle of a pause.
+    this.last_write ||= verdict.writes === "stopped" ? at - this.pause : at;
+    this.take_leaders(frame);
+    this.take_faults(frame);
+    this.take_story(frame);
     this.take_logs(frame);
-    if (this.clients === 0) this.last_write = frame.at; // nobody waits
-    this.waited(frame.at, bucket);
-    for (const [at] of frame.beside ?? []) this.answered_beside(at);
-    for (const second of frame.offered ?? []) this.offered_for_a_second(second);
-    for (const { name, runs } of frame.members) {
+    this.take_writes(frame, bucket);
+    for (const { name, runs } of members) {
       const { kind, leads } = this.state(name);
       const shown = kind === "trouble" && leads ? "leads troubled" : kind;
       bucket.members[name] = runs || this.read_only || this.faults.has(name) ? shown : "off";
     }
   }
 
-  /// The page may be opened in the middle of a pause. That began with the newest entry that a member
-  /// has applied, or else with the last fault.
-  last_write_before({ at, verdict, members }) {
-    if (verdict.writes !== "stopped") return at;
-    const stamps = members.flatMap(({ clocks }) => (clocks ? [clocks.hlc_ms * 1000] : []));
-    const known = stamps.length ? stamps : this.bands.map(({ from }) => from);
-    return known.length ? Math.min(at, Math.max(...known)) : at;
+  take_leaders({ members }) {
+    const leaders = members.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
+    this.leader = leaders[0]?.name ?? null;
+    // An answer from before the election proves no second leader.
+    const [newest, old] = leaders.filter(({ silent }) => !silent);
+    const is_second = old?.term < newest?.term && !old.predates_leader;
+    this.old_leader = is_second && newest.name === this.leader ? old.name : null;
   }
-  /// The members also know of pauses that no client of this page has met.
-  count_times_without_leader() {
-    for (const { at, took_ms = 0 } of this.last_day) {
-      if (this.story.begun === null || at <= this.story.begun || at > this.now) continue;
-      if (at - took_ms * 1000 >= this.begun) continue;
-      this.pause = Math.max(this.pause, took_ms * 1000);
-      if (at > Math.max(...this.bands.map(({ from }) => from)))
-        this.gap = Math.max(this.gap, took_ms * 1000);
+
+  /// The newest fault of a member counts. Several orders may cut links.
+  take_faults({ at, faults = [] }) {
+    this.faults.clear();
+    this.cuts.clear();
+    const standing = new Set();
+    for (const { act: verb, order, member, at_ms, leader, links } of faults) {
+      const from = at_ms * 1000;
+      const key = `${from} ${links.length ? order : member}`;
+      if (links.length) this.cuts.set(order, { links, leader });
+      else this.faults.set(member, { verb, at: from, led: member === leader });
+      if (!this.bands.some((band) => band.key === key))
+        this.bands.push({ key, member: links.length ? null : member, verb, from, to: Infinity });
+      standing.add(key);
     }
+    for (const band of this.bands) if (!standing.has(band.key)) band.to = Math.min(band.to, at);
+    this.bands = this.bands.filter((band) => band.to > at - SPAN);
   }
-  /// No frames come any more, so what they have said is old.
+
+  take_story({ story, gone, last_day }) {
+    if (story || last_day) ++this.story_version;
+    this.last_day = last_day ?? this.last_day;
+    if (!story) return;
+    // A member may tell something late.
+    this.story = this.story.slice(gone - this.gone).concat(story).sort((a, b) => a.at_ms - b.at_ms);
+    this.gone = gone;
+  }
+
+  take_writes({ at, writes = [], beside = [] }, bucket) {
+    const stamp = [this.leader, ...this.faults.keys()].join();
+    if (stamp !== this.pace.stamp) this.pace = new_pace(stamp, at);
+    for (const [answered_at, took] of writes) this.answered(answered_at, took);
+    if (this.clients === 0 || this.read_only) this.last_write = at; // nobody waits
+    this.waited(at, bucket);
+    this.pace.is_slow &&= at - this.pace.slow_at < STAYS_SLOW * this.time_scale;
+    for (const [answered_at] of beside) ++this.bucket_of((this.beside = answered_at)).beside;
+  }
+
+  /// No frames come, so what they have said is old.
   lose() {
     this.leader = this.old_leader = null;
     this.members = this.members.map((member) => ({ ...member, silent: true }));
@@ -142,13 +158,10 @@ class Model {
   }
 
   take_logs({ at, members }) {
-    const told = members.filter(({ log }) => log).map(({ log }) => log);
     for (const { name, runs, silent, log } of members) {
       const before = this.logs.get(name);
       const now = log ?? before;
       if (!now) continue;
-      const replaced = before && log && replaced_in(before, log, told);
-      if (replaced) this.story.replaced(at, name, replaced);
       const moved_at = before?.commit === now.commit ? before.moved_at : at;
       const is_old = !log || !runs || silent === true;
       this.logs.set(name, { ...now, is_old, moved_at, stands: is_old || at - moved_at > STANDS });
@@ -167,132 +180,56 @@ class Model {
     return this.buckets.at(-1);
   }
 
-  /// Spreads the new revisions over the columns since the frame before.
-  count_revisions(revision, before) {
-    const columns = this.buckets.filter(({ at }) => at > before);
-    const count = this.revision ? Math.max(0, revision - this.revision) : 0;
-    for (const column of columns) column.writes += count / columns.length;
-    this.revision = revision;
+  /// Spreads the new revisions over the columns since the frame before. A member that comes, or that
+  /// catches up without a leader, brings revisions that were written earlier.
+  count_revisions({ verdict, members }) {
+    const stayed = members.filter((it) => it.revision && this.member(it.name).revision);
+    if (!stayed.length || verdict.writes !== "go-on" || this.verdict.writes !== "go-on") return;
+    const newest = (all) => Math.max(...all.map(({ revision }) => revision));
+    const count = newest(stayed) - newest(this.members.filter(({ revision }) => revision));
+    const columns = this.buckets.filter(({ at }) => at > this.now);
+    for (const column of columns) column.writes += Math.max(0, count) / columns.length;
   }
   bucket_of(at) {
     return this.buckets.findLast((each) => each.at <= at) ?? this.buckets[0];
-  }
-  answered_beside(at) {
-    ++this.bucket_of(at).beside;
-    const pause = at - (this.beside ?? at);
-    this.beside = at;
-    if (!this.is_well()) this.pause_beside = Math.max(this.pause_beside, pause);
-    if (pause > 2 * this.long_pause) this.story.etcd_goes_on(at, pause / 1000);
   }
   answered(at, took) {
     const bucket = this.bucket_of(at);
     ++bucket.writes;
     bucket.slowest = Math.max(bucket.slowest, took);
-    this.waited(at, bucket);
-    this.story.answered(at, this.gap / 1000);
+    if (this.waited(at, bucket)) this.pace.paused_at = at;
+    if (took > this.long_pause / 2) this.pace.slow_at = at;
     this.last_write = at;
   }
+  /// Returns whether the pause is long with the present leader and faults. A single such pause does
+  /// not make writes slow, unless a fault explains it.
   waited(at, bucket) {
-    const pause = this.last_write ? at - this.last_write : 0;
-    if (pause > this.long_pause) bucket.slowest = Math.max(bucket.slowest, pause);
-    const is_troubled = !this.is_well() || (!this.verdict.healthy && this.story.begun !== null);
-    if (is_troubled) this.pause = Math.max(this.pause, pause);
-    this.gap = Math.max(this.gap, pause);
-  }
-
-  // ---- What was done ----
-
-  /// An order was carried out. It names members by their names. `leader`: who led then. `what`
-  /// explains an act that has no button. `strength`: how bad the fault is.
-  did(order, at, leader = this.leader, what = "see `holdfast playground --help`", strength) {
-    const [verb, word] = plain_words(order);
-    const members = members_in(order) ?? this.names;
-    const links = links_cut_by(order, this.names);
-    if (verb === "clients") return this.loaded(Number(word), at);
-    if (verb === "load") return this.offer(order, at);
-    if (links) return this.cut(order, links, at);
-    if (is_cure(verb)) return this.healed(members_in(order), at, verb);
-    FAULTS[verb] ??= other_fault(verb, what);
-    strength ??= strength_in(order);
-    for (const member of members)
-      if (this.faults.get(member)?.verb !== verb)
-        this.broke(member, verb, at, member === leader, strength);
-  }
-  /// `led`: whether the member was the leader then.
-  broke(member, verb, at, led, strength) {
-    const is_first = this.begin_trouble();
-    this.faults.set(member, { verb, at, led, strength });
-    this.bands.push({ member, verb, from: at, to: Infinity });
-    this.story.broke(at, member, verb, led, is_first, strength);
-  }
-  /// `links`: pairs of members.
-  cut(order, links, at) {
-    if (this.cuts.has(order)) return;
-    const is_first = this.begin_trouble();
-    const [, end] = plain_words(order);
-    this.cuts.set(order, { links, leader: this.leader, end });
-    this.bands.push({ order, end, verb: "cut", from: at, to: Infinity });
-    this.story.cut(at, links, is_first);
-  }
-  loaded(clients, at) {
-    if (this.clients === clients) return;
-    // Right after a healing, the story of that failure stays.
-    const is_news = this.is_well() && !this.is_offering && at - this.healed_at > 3 * SECOND;
-    this.story.loaded(at, clients, this.clients, is_news);
-    this.clients = clients;
-  }
-  /// An open load begins.
-  offer(order, at) {
-    this.offered = [];
-    this.is_offering = true;
-    this.story.offer(at, order, this.is_well());
-  }
-  /// One of its seconds has ended.
-  offered_for_a_second({ at, second, offered, goodput, refused = 0, is_last }) {
-    if (second === 0) return;
-    this.offered.push({ second, offered, goodput, refused });
-    if (refused) this.story.refused(at);
-    this.story.offered(this.offered);
-    if (!is_last) return;
-    this.is_offering = false;
-    for (const { percent, after } of this.expected_goodput) {
-      const counted = this.offered.filter((each) => each.second > after);
-      const sum = (what) => counted.reduce((all, each) => all + each[what], 0);
-      this.story.expected(at, percent, after, sum("goodput"), sum("offered"));
-    }
-  }
-  begin_trouble() {
-    const is_first = this.is_well() && !this.is_offering;
-    if (is_first) this.pause = this.pause_beside = 0;
-    this.gap = 0;
-    return is_first;
-  }
-  /// What `verb` ends at these members is over; null: at all of them.
-  healed(members, at, verb = "heal") {
-    const is_meant = (name) => !members || members.includes(name);
-    const is_over = (fault) => !ENDED_BY[verb] || ENDED_BY[verb].includes(fault.verb);
-    for (const [name, fault] of this.faults)
-      if (is_meant(name) && is_over(fault)) this.faults.delete(name);
-    if (!ENDED_BY[verb])
-      for (const [order, { end }] of this.cuts) if (is_meant(end)) this.cuts.delete(order);
-    // Whoever was down is started. Only a later frame shows it.
-    for (const member of this.members) if (is_meant(member.name)) member.runs = true;
-    for (const band of this.bands)
-      if (!(band.member ? this.faults.has(band.member) : this.cuts.has(band.order)))
-        band.to = Math.min(band.to, at);
-    this.bands = this.bands.filter((band) => band.to > at - SPAN);
-    if (this.is_well()) this.healed_at = at;
-    this.story.healed(at, verb, members);
+    const { pace, last_write, long_pause } = this;
+    if (at - last_write > long_pause) bucket.slowest = Math.max(bucket.slowest, at - last_write);
+    if (at - Math.max(last_write, pace.since) <= long_pause) return false;
+    pace.slow_at = at;
+    pace.is_slow ||= this.is_slowed() || at - pace.paused_at < STAYS_SLOW * this.time_scale;
+    return true;
   }
 
   // ---- What follows from that ----
 
-  /// The members to which something was done, the first one first.
-  broken() {
-    const standing = this.bands.filter(({ to }) => to === Infinity);
-    const at = standing.map(({ member, end }) => member ?? end);
-    // An order that parts the cluster is done to all members.
-    return [...new Set(at.flatMap((name) => (this.names.includes(name) ? name : this.names)))];
+  /// The entries of the story since all was last well.
+  incident() {
+    return this.story.slice(Math.max(0, this.story.findLastIndex(({ begins }) => begins)));
+  }
+  /// Whether a fault stands that only makes a member slower.
+  is_slowed() {
+    return [...this.faults.values()].some(({ verb }) => fault_of(verb).slows);
+  }
+  /// Whether writes get through, but take long.
+  is_slow() {
+    const fault = this.faults.get(this.leader);
+    if (!this.leader || this.verdict.writes === "stopped" || (fault && !fault_of(fault.verb).slows))
+      return false;
+    const waits = this.now - this.last_write;
+    if (waits > STAYS_SLOW * this.time_scale) return false;
+    return this.pace.is_slow || (waits > this.long_pause && this.is_slowed());
   }
   /// Whether nothing that was done to the cluster lasts.
   is_well() {
@@ -340,8 +277,8 @@ class Model {
     const fault = this.faults.get(name);
     const { runs, membership } = this.member(name);
     if (membership === "removed") return REMOVED;
-    if (fault) return FAULTS[fault.verb];
-    if (!runs) return this.read_only ? found_trouble({ condition: "unreachable" }) : ENDED;
+    if (fault) return fault_of(fault.verb);
+    if (!runs) return this.read_only ? SILENT : ENDED;
     const [found] = this.found(name);
     const is_cut = this.names.some((other) => other !== name && this.is_cut(name, other));
     if (!found && !is_cut && this.verdict.out?.includes(name)) return OUT;
@@ -351,7 +288,7 @@ class Model {
     return LONG_PAUSE * this.time_scale;
   }
   entries_a_second() {
-    return this.recent("writes") + (this.is_offering ? (this.offered.at(-1)?.offered ?? 0) : 0);
+    return this.recent("writes") + (this.offer?.goes_on ? (this.offer.seconds.at(-1)?.offered ?? 0) : 0);
   }
   /// How far back the chart goes now. A young run fills it, too.
   span() {
@@ -359,7 +296,6 @@ class Model {
   }
   /// What the page's clients meet. Without them, the verdict has to tell.
   waiting() {
-    if (this.is_lost) return true;
     if (this.read_only || this.clients === 0) return this.verdict.writes !== "go-on";
     return this.now - this.last_write > this.long_pause;
   }
@@ -408,7 +344,7 @@ class Model {
     const { runs, silent, role, membership } = this.member(name);
     const leads = role === "leader" && runs && !silent;
     if (this.is_troubled(name))
-      return { kind: "trouble", is: this.trouble(name).is, leads };
+      return { kind: "trouble", is: this.trouble(name).is, leads, works: !this.out().includes(name) };
     if (name === this.leader) return { kind: "leads", is: "leader" };
     if (name === this.old_leader) return { kind: "trouble", is: "old leader", leads };
     return { kind: "follows", is: membership === "learner" ? "copy, no vote" : "keeps a copy" };

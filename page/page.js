@@ -21,11 +21,11 @@ function choice(name, value, text, is_chosen, title = "") {
 }
 
 const model = new Model(PLAYGROUND);
-const record = new Record();
-let failure = ""; // why the cluster cannot be reached any more
+let failure = ""; // why no frames come
 let first_end = null; // of the link that the visitor is about to cut
 let usual_clients = LOADS.includes(model.clients) ? model.clients : LOADS[1];
-let wants_last_day = false; // in the place of the newest incident
+let view = null; // one of VIEWS, in the place of the newest incident
+let acted_at = -Infinity; // when the visitor last did something, by performance.now()
 const strengths = new Map(); // what the visitor has set, by fault
 
 // ---- What the visitor does ----
@@ -38,6 +38,7 @@ function strength() {
 
 /// The visitor does something to the cluster, all at one moment.
 function act(...orders) {
+  acted_at = performance.now();
   if (!model.read_only) source.act(...orders);
 }
 
@@ -45,7 +46,7 @@ function act(...orders) {
 const is_down = (name) =>
   model.faults.has(name) || (model.begun !== null && !model.member(name).runs);
 function click_member(name) {
-  if (is_down(name)) return heal_member(name);
+  if (is_down(name)) return act(`heal ${name}`);
   if (chosen() !== "cut") return act(order_of(chosen(), name, strength()));
   const other = first_end;
   first_end = other ? null : name;
@@ -54,7 +55,7 @@ function click_member(name) {
 }
 /// What a click on the member would do.
 function action(name) {
-  if (model.read_only) return "";
+  if (model.read_only || failure) return "";
   if (is_down(name)) return "Heal it";
   if (chosen() !== "cut") return FAULTS[chosen()].button;
   if (name === first_end) return "Cut no link";
@@ -67,67 +68,29 @@ function cut_links(links) {
   if (uncut.length) act(...orders_that_cut(uncut, model.names));
 }
 
-function heal_member(name) {
-  // This also ends a partition, which must stay. Other members keep their own cuts.
-  const stay = [...model.cuts.keys()].filter((it) => !model.names.includes(model.cuts.get(it).end));
-  act(`heal ${name}`, ...stay);
-}
-
-/// Whether something was done to a member, or one has ended by itself.
-const is_broken = () => !model.is_well() || model.out().length > 0;
+/// Whether something was done to a member, one has ended by itself, or a scenario goes on.
+const is_broken = () => !model.is_well() || model.out().length > 0 || model.is_busy;
 function heal_everything() {
-  // An order of the scenario may be on its way.
-  if (is_broken() || source.timers.length) act("heal");
   source.stop();
+  // The frames may not show the newest order yet.
+  if (is_broken() || performance.now() < acted_at + 1000) act("heal");
   // A lesson may have left its number of clients.
   if (!LOADS.includes(model.clients)) act(`clients ${usual_clients}`);
 }
 
-/// It was done, or `wrong` says why not. Only now it is part of the story. `order`: the whole line,
-/// if somebody typed it; `what` explains its act.
-function acted({ at, words, wrong, led, what, order = words }) {
-  if (wrong) {
-    model.story.add(model.now, "found", `This could not be done: ${words}`, wrong);
-    return show();
-  }
-  const [verb, name] = plain_words(words);
-  model.did(words, at, led ? name : model.leader, what, strength_in(order));
-  record.came(at, words, verb === "heal" && model.is_well() ? "heal" : order, led);
-  if (LOADS.includes(model.clients)) usual_clients = model.clients;
-  show_load();
-  show();
-}
-
-function begin({ steps, goodput }) {
-  model.expected_goodput = goodput;
-  source.play(steps);
-}
-
-// ---- Runs that are kept ----
-
-function save() {
-  const text = write_scenario(model.names.length, record.steps);
-  const file = new Blob([text], { type: "text/plain" });
-  make("a", { href: URL.createObjectURL(file), download: "run.scenario" }).click();
+function play(kind, name, scenario) {
+  acted_at = performance.now();
+  source.play(kind, name, scenario);
 }
 async function open_file() {
   const [file] = element("file").files;
-  const read = read_scenario(await file.text());
+  // The playground refuses more than 4 MiB, so one more byte is enough.
+  play("file", file.name, await file.slice(0, 2 ** 22 + 1).arrayBuffer());
   element("file").value = ""; // so that the same file may be opened again
-  if (read.steps) return begin(read);
-  model.story.add(model.now, "found", `${file.name} cannot be played`, read.wrong);
-  show();
-}
-/// A lesson of one step hits the leader that the visitor sees.
-function play(lines) {
-  const played = read_scenario(lines.join("\n"));
-  if (played.steps.length > 1) return begin(played);
-  act(played.steps[0][1].replace("leader", model.leader));
 }
 
 // ---- What is shown ----
 
-/// There is no cluster, or not any more.
 function failed(why) {
   failure = why;
   model.lose();
@@ -146,7 +109,7 @@ function show_sentence() {
   const { summary, headline, details = [] } = model.verdict;
   const lines = [headline, ...details].join("\n- ");
   write(element("status"), summary && !failure ? `holdfast status: ${lines}` : "");
-  write(element("addresses"), model.read_only && !failure ? member_lines(model.members) : "");
+  write(element("addresses"), model.read_only && !failure ? member_lines(model) : "");
   const out = new Set(model.out());
   const pips = model.voters().map((name) => (out.has(name) ? "○" : "●"));
   write(element("pips"), failure ? "" : pips.join(""));
@@ -155,67 +118,11 @@ function show_sentence() {
   write(element("lost"), model.wrong ? "?" : "0");
 }
 
-const SIGNS = { fault: "✕", found: "!", step: "→", good: "✓" };
-const MOST_ENTRIES = 30;
-/// "23:08:47.646", as `holdfast why` prints it.
-function clock_time(at) {
-  const time = new Date(at / 1000);
-  return `${time.toTimeString().slice(0, 8)}.${String(time.getMilliseconds()).padStart(3, "0")}`;
-}
-
-function show_story() {
-  const begun = model.story.begun ?? model.story.entries[0]?.at;
-  // The first election is no news.
-  const is_calm = !model.story.entries.length;
-  const is_day = model.read_only || (is_calm ? model.last_day.length > 1 : wants_last_day);
-  element("last-day").hidden = model.read_only || is_calm || !model.last_day.length;
-  write(element("last-day"), is_day ? "Newest incident" : "Last day");
-  element("story").classList.toggle("last-day", is_day);
-  const shown = is_day ? model.last_day : model.story.newest(MOST_ENTRIES);
-  const stamp = shown.map((entry) => entry.at + entry.text + entry.more).join("\n");
-  if (element("story").dataset.stamp === stamp) return;
-  element("story").dataset.stamp = stamp;
-  const since = (at) => (at === begun ? "0 ms" : `+${in_words((at - begun) / 1000)}`);
-  const time = is_day ? (at) => new Date(at / 1000).toDateString().slice(4, 10) : since;
-  const election = shown.findLast((entry) => entry.is_election);
-  element("story").replaceChildren(
-    ...shown.map((entry) =>
-      make(
-        "li",
-        { className: entry === election ? `${entry.kind} election` : entry.kind },
-        make("time", {}, time(entry.at), make("small", {}, clock_time(entry.at))),
-        make("i", { ariaHidden: "true" }, SIGNS[entry.kind]),
-        make("div", {}, make("b", {}, entry.text), make("span", {}, entry.more)),
-      ),
-    ),
-  );
-}
-/// The list ends with its newest entry, also when the text below it takes more room than before.
-function show_newest() {
-  const story = element("story");
-  const size = `${story.clientHeight} ${story.scrollHeight}`;
-  if (story.dataset.size === size) return;
-  story.style.setProperty("--cause", `${story.firstChild?.offsetHeight ?? 0}px`);
-  // The entries that stay in sight must not cover a part of the next one.
-  story.style.paddingBottom = "0";
-  story.scrollTop = story.scrollHeight;
-  const pinned = [...story.children].filter((it) => getComputedStyle(it).position === "sticky");
-  let edge = story.getBoundingClientRect().top;
-  for (const { top, bottom } of pinned.map((it) => it.getBoundingClientRect()))
-    if (top <= edge + 1) edge = bottom;
-  for (const entry of story.children) {
-    const { top, bottom } = entry.getBoundingClientRect();
-    if (pinned.includes(entry) || entry === story.lastChild || top >= edge - 1 || bottom <= edge) continue;
-    story.style.paddingBottom = `${bottom - edge}px`;
-    story.scrollTop = story.scrollHeight;
-    break;
-  }
-  story.dataset.size = `${story.clientHeight} ${story.scrollHeight}`;
-  story.classList.toggle("has-earlier", story.scrollTop > 0);
-}
-
 /// Others may have changed it.
 function show_load() {
+  if (element("load").dataset.clients === String(model.clients)) return;
+  element("load").dataset.clients = model.clients;
+  if (LOADS.includes(model.clients)) usual_clients = model.clients;
   for (const input of element("load").querySelectorAll("input"))
     input.checked = Number(input.value) === model.clients;
 }
@@ -233,6 +140,7 @@ function show_strength() {
 
 function hint() {
   const { about, between } = FAULTS[chosen()];
+  if (failure) return "";
   if (first_end) return `Now click another member. That cuts the link between it and ${first_end}.`;
   if (between) return about;
   return `${about} ${model.faults.size ? "Click a broken member to heal it." : "Now click a member."}`;
@@ -243,7 +151,8 @@ function show() {
   show_sentence();
   show_members();
   ring.show(model, action, first_end);
-  show_story();
+  show_story(model, view);
+  show_load();
   draw_burst(element("burst"), model);
   draw_clocks(element("clocks"), model);
   guide.show(model);
@@ -252,8 +161,8 @@ function show() {
   draw_chart(element("chart"), model);
   write(element("hint"), hint());
   show_strength();
-  element("heal").disabled = !is_broken() && !source.timers.length;
-  element("save").disabled = !record.steps.length;
+  element("heal").disabled = model.is_lost || !is_broken();
+  element("save").disabled = model.is_lost || !model.can_save;
 }
 
 // ---- The beginning ----
@@ -293,11 +202,12 @@ function build_controls() {
     show();
   };
   element("heal").onclick = heal_everything;
-  element("last-day").onclick = () => {
-    wants_last_day = !wants_last_day;
-    show();
-  };
-  element("save").onclick = save;
+  for (const id of VIEWS)
+    element(id).onclick = () => {
+      view = view === id ? null : id;
+      show();
+    };
+  element("save").onclick = () => make("a", { href: "run.scenario", download: "run.scenario" }).click();
   element("open").onclick = () => element("file").click();
   element("file").onchange = open_file;
   element("theme").onclick = () => {
@@ -315,15 +225,16 @@ const ring = new Ring(element("ring"), model, { click: click_member, cut: cut_li
 const guide = new Guide(element("guide"), {
   most_clients: LOADS.at(-1),
   slower: how_to_slow_down(),
-  play,
+  play: ({ name, steps }) => play("lesson", name, steps.join("\n")),
   heal: heal_everything,
 });
 let is_due = false;
-const source = new PlaygroundSource(PLAYGROUND, {
+const source = new Source({
   frame(frame) {
     // Members have come or gone.
     if (frame.members.map(({ name }) => name).join() !== model.names.join())
       return location.reload();
+    failure = "";
     model.frame(frame);
     guide.go_on(model);
     if (is_due) return;
@@ -333,7 +244,6 @@ const source = new PlaygroundSource(PLAYGROUND, {
       show();
     });
   },
-  acted,
   failed,
 });
 source.listen(model.read_only ? "“holdfast page”" : "The playground");

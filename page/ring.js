@@ -106,14 +106,15 @@ class Ring {
   /// one of its links; null: none was.
   show(model, action, end) {
     const out = model.out(),
-      waiting = model.clients !== 0 && model.waiting();
+      waiting = model.clients !== 0 && model.waiting() && !model.is_slow() && !model.is_lost;
     this.clients.classList.toggle("wait", waiting);
-    write(this.clients.firstChild, String(model.clients ?? "your"));
+    write(this.clients.firstChild, model.is_lost ? "?" : String(model.clients ?? "your"));
     const [who, wait] = model.clients === 1 ? ["client", "waits"] : ["clients", "wait"];
     write(this.clients.lastChild, waiting ? `${who} ${wait}` : who);
     for (const [name, { button, role, vote, state }] of this.buttons) {
-      const { kind, is, leads } = model.state(name);
+      const { kind, is, leads, works } = model.state(name);
       button.className = `member ${kind} ${leads ? "led" : ""} ${name === end ? "end" : ""}`;
+      button.classList.toggle("works", works === true);
       write(role, model.role_and_term(name));
       write(vote, model.vote(name));
       write(state, kind === "trouble" || !role.textContent ? is : "");

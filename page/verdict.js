@@ -8,6 +8,9 @@ const RELIEF = 4 * SECOND;
 const NUMBERS = ["none", "one", "two", "three", "four", "five", "six", "seven"];
 const in_letters = (number) => NUMBERS[number] ?? String(number);
 const capital = (text) => text[0].toUpperCase() + text.slice(1);
+const list = (names) =>
+  names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+const in_words = (ms) => (ms >= 995 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms)} ms`);
 const number_of_members = (count) =>
   `${capital(in_letters(count))} member${count === 1 ? "" : "s"}`;
 
@@ -23,8 +26,10 @@ function sentence_of(model) {
   const out = model.out();
   const leader = out.includes(model.leader) ? null : model.leader;
   const is_whole = model.is_well() && model.verdict.healthy && !out.length;
-  if (model.waiting() || !model.leader) return why_writes_wait(model);
+  const is_slow = model.is_slow();
+  if (!is_slow && (model.waiting() || !model.leader)) return why_writes_wait(model);
   if (is_whole && model.verdict.overloaded) return overload_of(model);
+  if (is_slow) return why_writes_are_slow(model);
   if (is_whole) {
     const is_relief = model.now - model.healed_at < RELIEF;
     const copied = names.length > 1 ? "every write is copied" : "every write is stored";
@@ -58,15 +63,28 @@ function overload_of(model) {
   ];
 }
 
+/// What is wrong with each member, if it is the same fault.
+function common_fault({ names, faults }) {
+  const verbs = new Set([...faults.values()].map(({ verb }) => verb));
+  const is_common = names.length > 1 && faults.size === names.length && verbs.size === 1;
+  return is_common ? fault_of([...verbs][0]).is : null;
+}
+
+/// It names no condition, since those come and go while writes are slow.
+function why_writes_are_slow(model) {
+  const { leader, faults } = model;
+  const slow = ["Writes are slow. ", "bad"];
+  if (common_fault(model)) return [slow, [`All members have a fault: ${common_fault(model)}.`]];
+  if (faults.has(leader)) return [slow, [`The leader is ${leader}, ${model.trouble(leader).whose}.`]];
+  return [slow, [`${leader} leads.`]];
+}
+
 /// `out`: the members that store nothing. `leader`: null if nobody leads who can.
 function what_is_broken(model, out, leader) {
   const { names, faults, cuts } = model;
   const trouble = (name) => [model.trouble(name).whose, "bad"];
-  const verbs = new Set([...faults.values()].map(({ verb }) => verb));
-  if (names.length > 1 && faults.size === names.length && verbs.size === 1) {
-    const fault = [model.trouble(names[0]).is, "bad"];
-    return [["Writes go on, although all members have a fault: "], fault, ["."]];
-  }
+  if (common_fault(model))
+    return [["Writes go on, although all members have a fault: "], [common_fault(model), "bad"], ["."]];
   // The newest fault comes last.
   const fallen =
     [...faults.keys()].findLast((name) => faults.get(name).led) ??
@@ -98,14 +116,26 @@ function why_writes_wait(model) {
   if (voters.length === 1)
     return [["Writes wait", "bad"], [` for ${voters[0]}. No other member could lead.`]];
   if (model.verdict.writes === "stopped") {
-    const how = model.read_only ? "are known to work" : `work${works === 1 ? "s" : ""}`;
+    const how = model.read_only ? `${works === 1 ? "is" : "are"} known to work` : `work${works === 1 ? "s" : ""}`;
     const some = `${capital(in_letters(works))} of ${in_letters(voters.length)} ${how}`;
     const why = `${some}, ${in_letters(model.needed)} are needed.`;
     return [["Writes have stopped. ", "bad"], [works < model.needed ? why : ""]];
   }
-  if (model.leader && !model.is_troubled(model.leader))
-    return [["Writes wait ", "bad"], [`for ${model.leader}, which leads.`]];
-  return [["Writes wait ", "bad"], ["until the members have chosen a new leader."]];
+  const { leader } = model;
+  if (!leader) return [["Writes wait ", "bad"], ["until the members have chosen a new leader."]];
+  const which = model.is_troubled(leader) ? model.trouble(leader).whose : "which leads";
+  return [["Writes wait ", "bad"], [`for ${leader}, ${which}.`]];
+}
+
+/// Healing a member that works, or that is out of reach of those that do, ends no outage.
+function what_to_heal(model) {
+  const { to_heal, out } = model.verdict;
+  const working = model.voters().filter((name) => !model.out().includes(name));
+  const names = (out ?? []).filter((name) => !working.some((other) => model.is_cut(name, other)));
+  if (model.cuts.size && (!model.faults.size || names.length < to_heal)) return "The links";
+  if (!names.length || names.length < to_heal)
+    return `At least ${number_of_members(to_heal).toLowerCase()}`;
+  return names.length === to_heal ? list(names) : `At least ${in_letters(to_heal)} of ${list(names)}`;
 }
 
 /// The judgement of `holdfast status`: how many members may still fail, or must be healed.
@@ -113,13 +143,12 @@ function margin_of(model) {
   const voters = model.voters(),
     total = voters.length,
     works = model.working(),
-    { writes, to_heal, tolerates: spare, out } = model.verdict;
+    { writes, tolerates: spare, out } = model.verdict;
   const needed = capital(in_letters(model.needed));
   if (model.begun === null) return "";
   if (writes === "unknown") return "The members do not know yet whether writes go on.";
   if (writes === "stopped") {
-    const what = model.cuts.size && !model.faults.size ? "The links" : null;
-    const heal = `${what ?? `At least ${number_of_members(to_heal).toLowerCase()}`} must be healed.`;
+    const heal = `${what_to_heal(model)} must be healed.`;
     return model.read_only ? heal : `${heal} Every write that was confirmed is still there.`;
   }
   if (total - out.length < model.needed)
@@ -145,14 +174,16 @@ function margin_of(model) {
   return `${some}${work}. ${needed} are needed, so ${more} may fail.`;
 }
 
-/// For an operator: the address, the lag and the size of each member.
-function member_lines(members) {
+/// For an operator: the address, the lag and the size of each member. Only a leader that serves
+/// knows how far the log goes.
+function member_lines({ members, leader, verdict }) {
   const committed = Math.max(...members.map(({ commit }) => commit ?? 0));
   const line = ({ name, address = "an unknown address", applied, state_bytes }) => {
     if (applied === undefined) return `${name} at ${address}: no answer`;
     const lag = Math.max(0, committed - applied);
-    const size = (state_bytes / 2 ** 20).toFixed(1);
-    return `${name} at ${address}: ${lag} ${lag === 1 ? "entry" : "entries"} behind, ${size} MiB`;
+    const behind = `${lag} ${lag === 1 ? "entry" : "entries"} behind`;
+    const place = leader && verdict.writes === "go-on" ? behind : `at entry ${applied}`;
+    return `${name} at ${address}: ${place}, ${(state_bytes / 2 ** 20).toFixed(1)} MiB`;
   };
   return members.map(line).join("\n");
 }

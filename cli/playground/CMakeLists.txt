@@ -2,7 +2,7 @@ holdfast_library(playground DEPENDS holdfast_ctl CapnProto::kj-http)
 
 # The page.
 set(page ${PROJECT_SOURCE_DIR}/page)
-set(files index.html page.css source.js faults.js story.js log.js model.js verdict.js record.js
+set(files index.html page.css source.js faults.js log.js model.js verdict.js story.js
           chart.js strips.js figures.js key.js ring.js guide.js page.js)
 set(made ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
 list(TRANSFORM files PREPEND ${page}/ OUTPUT_VARIABLE paths)

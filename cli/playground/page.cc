@@ -1,6 +1,7 @@
 // `holdfast page`: serves the page for any cluster. It only asks, and only while somebody watches.
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <set>
 
 #include "base/clock.h"
@@ -19,7 +20,7 @@ namespace {
 
 using nlohmann::ordered_json;
 
-/// Makes frames like those of page_feed.h. They have the store's `revision` in the place of writes.
+/// Makes frames like those of page_feed.h. In the place of writes, each member has its `revision`.
 class ClusterFeed {
  public:
   ClusterFeed(net::Loop& loop, const Global& global) : loop_(loop), global_(global) {}
@@ -28,21 +29,15 @@ class ClusterFeed {
   base::Status ask() {
     std::set<std::string> endpoints(global_.client.endpoints.begin(),
                                     global_.client.endpoints.end());
-    endpoints.insert(learned_.begin(), learned_.end());
+    for (const auto& [name, endpoint] : learned_) endpoints.insert(endpoint);
     const Answers answers = ask_members(loop_, {endpoints.begin(), endpoints.end()}, kMemberMs);
     const ClusterStatus cluster = combine(answers);
     const bool answered = std::ranges::any_of(cluster.members, &MemberRow::reachable);
     if (answered) follow_members(cluster);
     if (const auto journals = ask_health(loop_, global_, answers); !nobody_answered(journals))
-      frames_.set_why(story_of(journals));
-    base::Revision revision;
-    for (const MemberRow& row : cluster.members) {
-      if (row.belongs) revision = std::max(revision, row.status.header.revision);
-    }
+      frames_.set_last_day(story_of(journals));
     frames_.add(json_line({{"members", members_json(cluster)},
                            {"verdict", verdict_json(cluster)},
-                           {"events", ordered_json::array()},
-                           {"revision", revision.value},
                            {"at_ms", base::wall_ms()}}));
     if (answered) return base::Status::ok();
     const base::Status refusal = refusal_of(answers);
@@ -60,7 +55,7 @@ class ClusterFeed {
     for (const MemberRow& row : cluster.members) {
       if (!row.belongs || row.name.empty() || std::ranges::count(names, row.name) > 0) continue;
       names.push_back(row.name);
-      learned_.push_back(row.endpoint);
+      learned_[row.name] = row.endpoint;
       if (row.status.role == base::role::kLearner) {
         learners_.insert(row.name);
       } else if (row.reachable && row.status.role != base::role::kStuck) {
@@ -68,7 +63,7 @@ class ClusterFeed {
       }
     }
     for (const PeerStatus& peer : cluster.unasked) names.push_back(peer.name);
-    if (std::exchange(names_, names) != names) frames_.clear();
+    if (std::exchange(names_, names) != names) frames_.clear_frames();
   }
 
   ordered_json members_json(const ClusterStatus& cluster) const {
@@ -78,15 +73,16 @@ class ClusterFeed {
                              {"membership", learners_.contains(name) ? "learner" : "voter"}};
       const auto peer = std::ranges::find(cluster.unasked, name, &PeerStatus::name);
       member["runs"] = peer != cluster.unasked.end() && peer->link_up;
+      if (learned_.contains(name)) member["address"] = learned_.at(name);
       for (const MemberRow& row : cluster.members) {
-        if (row.name == name) member["address"] = row.endpoint;
-        if (row.name != name || !row.reachable) continue;
+        if (row.name != name || !row.reachable || !row.belongs) continue;
         member.update({{"runs", true},
                        {"role", row.status.role},
                        {"term", row.status.header.term.value},
                        {"voted_for", row.status.voted_for},
                        {"commit", row.status.commit.value},
                        {"log", log_json(row.status)},
+                       {"revision", row.status.header.revision.value},
                        {"applied", row.status.header.applied.value},
                        {"state_bytes", row.status.state_bytes}});
       }
@@ -98,8 +94,8 @@ class ClusterFeed {
   net::Loop& loop_;
   const Global& global_;
   std::vector<std::string> names_;
-  std::vector<std::string> learned_;  // the endpoints of the members
-  std::set<std::string> learners_;    // whoever is down stays what it was
+  std::map<std::string, std::string> learned_;  // the endpoints of the members, by name
+  std::set<std::string> learners_;              // whoever is down stays what it was
   FrameLog frames_;
 };
 
@@ -132,7 +128,7 @@ class PageVerb final : public Verb {
       if (base::boot_ms() < watched_ms + kGoneAfterMs) {
         (void)feed.ask();  // the frame tells of a failure
       } else {
-        feed.frames().clear();
+        feed.frames().clear_frames();
       }
       loop.sleep(kAskEveryMs);
     }

@@ -5,11 +5,13 @@
 #include <utility>
 
 #include <kj/compat/http.h>
+#include <kj/encoding.h>
 #include <nlohmann/json.hpp>
 
 #include "base/ids.h"
 #include "cli/command/print.h"
 #include "cli/playground/page_files.h"
+#include "cli/playground/page_player.h"
 #include "lab/act.h"
 #include "net/connection.h"
 #include "net/http_guard.h"
@@ -72,6 +74,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
         site_(builder.add("Sec-Fetch-Site")),
         order_(builder.add("Holdfast-Order")),
         key_(builder.add("Holdfast-Key")),
+        play_(builder.add("Holdfast-Play")),
         headers_(builder.build()),
         server_(loop.timer(), *headers_, *this),
         connections_(*this) {}
@@ -80,7 +83,9 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     auto listener = net::Listener::listen(
         loop_, {"127.0.0.1", 0}, kMostConnections,
         [this](std::shared_ptr<net::Socket> socket) {
-          auto stream = net::guard_http(net::byte_stream(std::move(socket)));
+          // The page sends one byte more of a file that is too large.
+          auto stream = net::guard_http(net::byte_stream(std::move(socket)),
+                                        ports_.play ? kMostScenarioBytes + 1 : 0);
           connections_.add(server_.listenHttp(kj::mv(stream)));
         },
         net::Admits::kPlain);
@@ -94,7 +99,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   const std::string& address() const { return address_; }
 
   kj::Promise<void> request(HttpMethod method, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream&, Response& response) override {
+                            kj::AsyncInputStream& body, Response& response) override {
     const std::string path(url.cStr());
     const std::string why = why_not(path, headers);
     if (!why.empty()) return send(refusal(why), response);
@@ -103,6 +108,8 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
       return order(headers, response);
     if (method == HttpMethod::POST && name == "key" && ports_.call_key)
       return key(headers, response);
+    if (method == HttpMethod::POST && name == "play" && ports_.play)
+      return play(headers, body, response);
     if (method != HttpMethod::GET)
       return send({.status = 405, .status_text = "Method Not Allowed", .body = "GET only\n"},
                   response);
@@ -113,9 +120,8 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   /// What a page has got so far.
   struct Viewer {
     kj::Own<kj::AsyncOutputStream> stream;
-    std::uint64_t next = 0;  // the number of the next frame
-    std::string text = {};   // on its way
-    std::uint64_t why_version = 0;
+    FrameLog::Place place = {};
+    std::string text = {};  // on its way
   };
 
   static std::string value_of(const kj::HttpHeaders& headers, kj::HttpHeaderId id) {
@@ -160,6 +166,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   }
 
   Answer file(const std::string& name) const {
+    if (name == "run.scenario" && ports_.saved) return {.body = ports_.saved()};
     // Tells the page what it shows.
     if (name == "cluster.js" && ports_.names != nullptr)
       return {.type = type_of(name),
@@ -199,11 +206,30 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     });
   }
 
+  /// The header is "stop", "lesson NAME" or "file NAME", with the name as in a URL.
+  kj::Promise<void> play(const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
+                         Response& response) {
+    const std::string words = value_of(headers, play_);
+    const bool is_lesson = words.starts_with("lesson ");
+    if (words == "stop") {
+      ports_.stop();
+      return send({}, response);
+    }
+    if (!is_lesson && !words.starts_with("file "))
+      return send({.status = 400, .status_text = "Bad Request", .body = "name a scenario\n"},
+                  response);
+    const kj::StringPtr encoded(words.c_str() + words.find(' ') + 1);
+    std::string name = kj::decodeUriComponent(encoded).cStr();
+    return body.readAllBytes().then([this, &response, is_lesson, name](kj::Array<kj::byte>&& text) {
+      ports_.play(name, is_lesson, std::string(text.begin(), text.end()));
+      return send({}, response);
+    });
+  }
+
   kj::Promise<void> stream(Response& response) {
     kj::HttpHeaders headers(*headers_);
     add_headers("text/event-stream", headers);
-    auto viewer =
-        kj::heap<Viewer>(Viewer{response.send(200, "OK"_kj, headers), ports_.frames->begin()});
+    auto viewer = kj::heap<Viewer>(Viewer{response.send(200, "OK"_kj, headers)});
     Viewer& same = *viewer;
     return send_frames(same).attach(kj::mv(viewer));
   }
@@ -211,16 +237,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   /// Ends when the connection does.
   kj::Promise<void> send_frames(Viewer& viewer) {
     ports_.watched();
-    const FrameLog& frames = *ports_.frames;
-    viewer.next = std::max(viewer.next, frames.begin());
-    viewer.text.clear();
-    // Each frame ends with its line. An empty line ends the event.
-    for (; viewer.next < frames.end(); ++viewer.next) {
-      const bool knows_why =
-          std::exchange(viewer.why_version, frames.why_version()) == frames.why_version();
-      viewer.text +=
-          "data: " + (knows_why ? frames.at(viewer.next) : frames.with_why(viewer.next)) + "\n";
-    }
+    viewer.text = ports_.frames->read(viewer.place);
     auto written = viewer.text.empty()
                        ? kj::Promise<void>(kj::READY_NOW)
                        : viewer.stream->write(viewer.text.data(), viewer.text.size());
@@ -235,7 +252,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   net::Loop& loop_;
   const PagePorts ports_;
   const std::string root_ = "/" + make_token() + "/";
-  const kj::HttpHeaderId origin_, site_, order_, key_;
+  const kj::HttpHeaderId origin_, site_, order_, key_, play_;
   const kj::Own<kj::HttpHeaderTable> headers_;
   std::string host_, address_;
   kj::HttpServer server_;

@@ -1,5 +1,5 @@
 // Serves the page of a playground over HTTP on 127.0.0.1: its files, the frames of page_feed.h as
-// server-sent events, and a place for orders. Loop thread.
+// server-sent events, and a place for orders and scenarios. Loop thread.
 //
 // Whoever sends orders here can end processes of the user. So no other web page may reach this
 // port, although the user's browser could:
@@ -7,9 +7,8 @@
 // - The Host header must name this port of 127.0.0.1, so a foreign name that was bound to 127.0.0.1
 //   leads nowhere.
 // - The browser must say that a request comes from this page, or from the address bar.
-// - An order is a header of its own, and so is a call of the visitor's key. A browser asks before
-// it
-//   sends one from another page, and is told no.
+// - An order is a header of its own, and so are a call of the visitor's key and the name of a
+//   scenario. A browser asks before it sends one from another page, and is told no.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +20,8 @@
 #include <kj/async.h>
 
 #include "base/status.h"
-#include "cli/playground/page_feed.h"
+#include "cli/playground/page_frames.h"
+#include "cli/playground/page_key.h"
 #include "net/loop.h"
 
 namespace client::ctl::playground {
@@ -40,6 +40,11 @@ struct PagePorts {
   const std::vector<std::string>* names = nullptr;
   /// Puts or gets the visitor's key. Null: the page is read-only.
   std::function<kj::Promise<std::string>(const KeyCall& call)> call_key = nullptr;
+  /// These three are as in PageFeed. Null: the page is read-only.
+  std::function<void(const std::string& name, bool is_lesson, const std::string& text)> play =
+      nullptr;
+  std::function<void()> stop = nullptr;
+  std::function<std::string()> saved = nullptr;
   std::uint32_t time_scale = 1;
 };
 

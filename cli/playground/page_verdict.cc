@@ -3,11 +3,36 @@
 #include <algorithm>
 
 #include "base/wire_names.h"
+#include "cli/playground/page_words.h"
 #include "client/verdict/writes.h"
 
 namespace client::ctl::playground {
 
+namespace {
+
 using nlohmann::ordered_json;
+
+/// 0 if the member has not told it.
+std::uint64_t term_at(const MemberStatus& log, std::uint64_t index) {
+  std::uint64_t found = 0;
+  for (const auto& [term, first] : log.terms)
+    if (first.value <= index && index <= log.last.value) found = term.value;
+  return found;
+}
+
+/// The first index at which two logs are known to have different entries, or the highest number.
+std::uint64_t parting_of(const MemberStatus& a, const MemberStatus& b) {
+  std::uint64_t parting = UINT64_MAX;
+  for (const MemberStatus* log : {&a, &b}) {
+    for (const auto& [term, first] : log->terms) {
+      const std::uint64_t of_a = term_at(a, first.value), of_b = term_at(b, first.value);
+      if (of_a != 0 && of_b != 0 && of_a != of_b) parting = std::min(parting, first.value);
+    }
+  }
+  return parting;
+}
+
+}  // namespace
 
 ordered_json verdict_json(const ClusterStatus& cluster) {
   ordered_json conditions = ordered_json::array();
@@ -17,6 +42,8 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
           FoundCondition{{base::kind::kUnreachable, row.name, "", row.error, 0, true}, {}}));
   }
   for (const FoundCondition& each : cluster.conditions) conditions.push_back(ctl::json_of(each));
+  for (ordered_json& each : conditions)
+    each["finding"] = finding_of(each.value("condition", ""), each.value("stage", ""));
   ordered_json json = {{"summary", summary_of(cluster)},
                        {"headline", headline_of(cluster)},
                        {"details", lines_below_headline(cluster)},
@@ -42,24 +69,15 @@ ordered_json clocks_json(std::uint64_t wall_ms, base::HybridTime newest) {
       {"wall_ms", wall_ms}, {"hlc_ms", newest.milliseconds()}, {"hlc_counter", newest.counter()}};
 }
 
-std::uint64_t at_ms_of(const ordered_json& event) {
-  return event.value("at_ms", std::uint64_t{0});
-}
-
-std::vector<ordered_json> NewEvents::take(const ordered_json& events, std::uint64_t from_ms) {
-  auto first = events.begin();
-  const auto last = std::find(events.rbegin(), events.rend(), last_);
-  if (last != events.rend()) {
-    first = last.base();
-  } else {
-    // After a kill, the newest events may be missing in the journal.
-    const std::uint64_t after_ms = last_.is_null() ? from_ms : at_ms_of(last_) + 1;
-    while (first != events.end() && at_ms_of(*first) < after_ms) ++first;
+std::optional<std::uint64_t> first_replaced(const MemberStatus& before, const MemberStatus& now,
+                                            const std::vector<const MemberStatus*>& others) {
+  std::uint64_t first = parting_of(before, now);
+  for (const MemberStatus* other : others) {
+    const std::uint64_t index = parting_of(before, *other);
+    if (index <= std::min(other->commit, now.commit).value) first = std::min(first, index);
   }
-  if (!events.empty()) last_ = events.back();
-  std::vector<ordered_json> taken;
-  for (; first != events.end(); ++first) taken.push_back(ctl::json_of(event_of(*first)));
-  return taken;
+  if (first > before.last.value || first <= before.commit.value) return std::nullopt;
+  return first;
 }
 
 }  // namespace client::ctl::playground

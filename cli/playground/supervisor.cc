@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <random>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "cli/playground/page_load.h"
 #include "cli/playground/plan.h"
@@ -157,19 +158,24 @@ void Supervisor::run() {
   while (!is_ending_) {
     troubles_.go_on();
     if (waiting_.empty()) {
+      if (auto step = feed_.take_step()) {
+        (void)grant(std::move(*step));  // the story tells of a failure
+        save();
+      }
       cluster_.sleep_ms(kLookMs);
       continue;
     }
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
-    const auto answer = carry_out(next.line);
+    const auto answer = carry_out(next);
     save();
     next.answer(answer);
   }
   take_down();
 }
 
-base::Result<std::string> Supervisor::carry_out(const std::string& line) {
+base::Result<std::string> Supervisor::carry_out(const Waiting& request) {
+  const std::string& line = request.line;
   if (line == "down" || line == "halt") {
     is_ending_ = true;
     removes_files_ = line == "down";
@@ -178,29 +184,52 @@ base::Result<std::string> Supervisor::carry_out(const std::string& line) {
   if (line == "ready") return not_ready();
   if (line == "serving") return not_serving();
   if (line == "page") return open_page();
-  if (line.starts_with(kPowerWord)) {
-    note(line);
-    return power_.carry_out(line);
-  }
+  if (line.starts_with(kPowerWord)) return switch_power(line);
   const auto order = lab::parse_order(line);
-  if (!order.is_ok()) return order.status();
+  return order.is_ok() ? grant({order.value(), request.from}) : order.status();
+}
+
+base::Result<std::string> Supervisor::switch_power(const std::string& line) {
   note(line);
-  if (order->sets_clients()) {
-    feed_.set_clients(order->clients());
-    return std::to_string(order->clients()) + " clients write while somebody watches the page";
+  const std::uint64_t began_ms = base::wall_ms();
+  feed_.begin_order();
+  auto done = power_.carry_out(line);
+  const std::vector<lab::Standing> standing = troubles_.standing();
+  std::optional<Wish> kill;
+  if (!standing.empty() && standing.back().since_ms >= began_ms)
+    kill = Wish{lab::parse_order(standing.back().order).value()};
+  feed_.end_order(std::move(kill));
+  return done;
+}
+
+/// Carries the order out, and adds it to the story. A command gets its error itself.
+base::Result<std::string> Supervisor::grant(Wish wish) {
+  note(wish.order.text());
+  feed_.begin_order();
+  auto done = carry_out(lab::Order(wish.order), wish.order);
+  if (done.is_ok()) {
+    feed_.end_order(std::move(wish));
+  } else if (wish.from == Wish::From::kCommand) {
+    feed_.end_order(std::nullopt);
+  } else {
+    feed_.end_order(std::move(wish), base::cause_of(done.status()));
   }
-  if (order->act == &lab::offer_act()) {
-    const base::Status begun = feed_.offer(order.value());
+  return done;
+}
+
+base::Result<std::string> Supervisor::carry_out(const lab::Order& order, lab::Order& named) {
+  if (order.sets_clients()) {
+    feed_.set_clients(order.clients());
+    return std::to_string(order.clients()) + " clients write while somebody watches the page";
+  }
+  if (order.act == &lab::offer_act()) {
+    const base::Status begun = feed_.offer(order);
     if (!begun.is_ok()) return begun;
     return std::string("the load has begun");
   }
-  return carry_out(order.value());
-}
-
-base::Result<std::string> Supervisor::carry_out(const lab::Order& order) {
-  if (etcd_ == nullptr) return troubles_.carry_out(order);
+  if (etcd_ == nullptr) return troubles_.carry_out(order, &named);
   const auto leader = lab::leader_of(cluster_.statuses());
-  auto done = troubles_.carry_out(order);
+  auto done = troubles_.carry_out(order, &named);
   etcd_->follow(troubles_.standing(), leader);
   return done;
 }
@@ -286,23 +315,28 @@ base::Result<std::string> Supervisor::open_page() {
   if (page_ != nullptr) return page_->address();
   using Answer = base::Result<std::string>;
   auto page = PageDoor::open(
-      loop_, {.members = cluster_.size(),
-              .clients = PageLoad::kClients,
-              .frames = &feed_.frames(),
-              .watched = [this] { feed_.watched(); },
-              .carry_out =
-                  [this](std::string order) {
-                    auto [promise, fulfiller] = kj::newPromiseAndFulfiller<Answer>();
-                    const auto held = std::make_shared<decltype(fulfiller)>(kj::mv(fulfiller));
-                    waiting_.push_back({std::move(order), [held](const Answer& answer) {
-                                          (*held)->fulfill(Answer(answer));
-                                        }});
-                    return kj::mv(promise);
-                  },
-              .call_key = [this](const KeyCall& call) { return feed_.call_key(call); },
-              .time_scale = state_.time_scale});
+      loop_,
+      {.members = cluster_.size(),
+       .clients = PageLoad::kClients,
+       .frames = &feed_.frames(),
+       .watched = [this] { feed_.watched(); },
+       .carry_out =
+           [this](std::string order) {
+             auto [promise, fulfiller] = kj::newPromiseAndFulfiller<Answer>();
+             const auto held = std::make_shared<decltype(fulfiller)>(kj::mv(fulfiller));
+             waiting_.push_back({std::move(order),
+                                 [held](const Answer& answer) { (*held)->fulfill(Answer(answer)); },
+                                 Wish::From::kClick});
+             return kj::mv(promise);
+           },
+       .call_key = [this](const KeyCall& call) { return feed_.call_key(call); },
+       .play = [this](const auto&... what) { feed_.play(what...); },
+       .stop = [this] { feed_.stop(); },
+       .saved = [this] { return feed_.saved(); },
+       .time_scale = state_.time_scale});
   if (!page.is_ok()) return page.status();
   page_ = std::move(page).value();
+  feed_.open();
   return page_->address();
 }
 

@@ -39,13 +39,16 @@ class Supervisor {
   struct Waiting {
     std::string line;
     std::function<void(const base::Result<std::string>&)> answer;
+    Wish::From from = Wish::From::kCommand;
   };
 
   void look();
   bool owns_directory() const;
   void save();
-  base::Result<std::string> carry_out(const std::string& line);
-  base::Result<std::string> carry_out(const lab::Order& order);
+  base::Result<std::string> carry_out(const Waiting& request);
+  base::Result<std::string> switch_power(const std::string& line);
+  base::Result<std::string> grant(Wish wish);
+  base::Result<std::string> carry_out(const lab::Order& order, lab::Order& named);
   std::string not_ready();
   std::string not_serving();
   std::string store_addresses();

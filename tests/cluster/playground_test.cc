@@ -244,15 +244,14 @@ TEST(Playground, ThePageGivesTheTimesOfWhy) {
   ASSERT_TRUE(hangs.is_object());
   const json fault = hangs["faults"][0];
   EXPECT_EQ(fault["act"], "hang-disk");
-  EXPECT_TRUE(fault["led"].get<bool>());
+  EXPECT_EQ(fault["leader"], fault["member"]);
   json next;
   (void)page.frame_where([&](const json& frame) {
-    for (const json& event : frame["events"])
-      if (event["what"] == "became-leader") next = event;
+    for (const json& entry : frame.value("story", json::array()))
+      if (entry["what"] == "became-leader") next = entry;
     return !next.is_null();
   });
   ASSERT_TRUE(next.is_object()) << "nobody took over";
-  EXPECT_NE(next["by"], fault["member"]);
 
   json told_fault, told_leader;
   const json why = json::parse(playground.shell("holdfast why -w json").out);
@@ -263,7 +262,8 @@ TEST(Playground, ThePageGivesTheTimesOfWhy) {
   EXPECT_EQ(told_fault["at_ms"], fault["at_ms"]);
   EXPECT_EQ(told_fault["member"], fault["member"]);
   EXPECT_EQ(told_leader["at_ms"], next["at_ms"]);
-  EXPECT_EQ(told_leader["member"], next["by"]);
+  EXPECT_NE(told_leader["member"], fault["member"]);
+  EXPECT_EQ(told_leader["member"].get<std::string>() + " leads now", next["text"]);
   EXPECT_EQ(told_leader["took_ms"], next["took_ms"]);
 
   // The command line breaks and heals things, too, and the page shows it.

@@ -81,7 +81,7 @@ const SHOWN = {
     await page.locator(`[data-member=${leader}]`, { hasText: "voted for itself" }).waitFor();
     const voters = page.locator(".member", { hasText: `voted for ${leader}` });
     await voters.nth(needed - 2).waitFor();
-    await is_in_view(page, "#story .election");
+    await is_in_view(page, "#story .cause, #story .election");
   },
   async "clock-skew"(page) {
     await SHOWN.election(page);

@@ -30,7 +30,7 @@ async function show(t, members) {
       const voters = members.filter(({ membership }) => membership === "voter").length;
       const tolerates = Math.ceil(voters / 2) - 1;
       const verdict = { healthy: true, writes: "go-on", tolerates, out: [], conditions: [] };
-      const frame = { at_ms, members, verdict, faults: [], clients: 16, events: [], wrong: "" };
+      const frame = { at_ms, members, verdict, faults: [], clients: 16, wrong: "" };
       answer.write(`data: ${JSON.stringify({ ...frame, writes: [[at_ms * 1000, 2000]] })}\n\n`);
     };
     const timer = setInterval(tell, 50);

@@ -172,17 +172,17 @@ test("a saved run is repeated on real processes", async (t) => {
 test("a slider sets how bad a real fault is", async (t) => {
   const page = await open(t);
   await says(page, "All is well");
-  for (const [button, means] of [
-    ["Slow disk", "Storing takes 3ms longer."],
-    ["Slow network", "Messages take 1ms longer"],
-    ["Narrow network", "Each link carries 10MB/s."],
-    ["Lose messages", "1% of the packets get lost."],
-    ["Little CPU", "It gets 75% of a CPU."],
+  for (const [button, order] of [
+    ["Slow disk", "slow-disk n1 --delay 3ms"],
+    ["Slow network", "slow-link n1 --delay 1ms"],
+    ["Narrow network", "narrow-link n1 --rate 10MB/s"],
+    ["Lose messages", "lossy n1 --loss 1%"],
+    ["Little CPU", "starve n1 --share 75"],
   ]) {
     await page.getByText(button, { exact: true }).click();
     await page.getByRole("slider", { name: "How bad" }).press("Home");
     await page.locator("[data-member=n1]").click();
-    await tells(page, means); // as the playground tells it
+    await tells(page, order); // as the playground tells it
     await page.getByRole("button", { name: "Heal everything" }).click();
     await page.locator("[data-member=n1]:not(.trouble)").waitFor();
   }
@@ -223,9 +223,8 @@ test("markup in a file, a member's name or a reason stays text", async (t) => {
   await page.locator("#file").setInputFiles(file);
   await tells(page, "a.scenario cannot be played");
   const [story, sentence, marked] = await page.evaluate(() => {
-    const at = model.now;
-    model.story.begun ??= at;
-    model.story.heard({ at, who: "<u>name", what: "stalled", why: "<u>reason" });
+    const entry = { at_ms: model.now / 1000, kind: "found", text: "<u>name", more: "<u>reason" };
+    model.take_story({ story: [entry], gone: 0 });
     failed("<u>failure");
     const text = (id) => element(id).textContent;
     return [text("story"), text("sentence"), document.querySelectorAll("u").length];
@@ -234,6 +233,29 @@ test("markup in a file, a member's name or a reason stays text", async (t) => {
   for (const words of ["<u>a.scenario", "<u>name", "<u>reason"])
     assert.ok(story.includes(words), story);
   assert.equal(sentence, "<u>failure");
+});
+
+test("a bad step stays in the story of its file", async (t) => {
+  const page = await open(t);
+  await says(page, "All is well");
+  const buffer = Buffer.from("\ufeff0s kill n9\r\n100ms slow-disk n2 --delay 3ms\r\n");
+  await page.locator("#file").setInputFiles({ name: "b.scenario", mimeType: "text/plain", buffer });
+  await tells(page, "You slowed the disk of n2");
+  await tells(page, "This could not be done: kill n9");
+});
+
+test("the next lesson ends the burst, and a reload keeps the ticks", async (t) => {
+  const page = await open(t);
+  await says(page, "All is well");
+  await page.getByRole("button", { name: "Send a burst" }).click();
+  await page.locator("#burst svg .offered").first().waitFor();
+  await page.getByRole("button", { name: "Let the leader get stuck" }).click();
+  await page.locator("#guide", { hasText: "Heartbeats prove only" }).waitFor();
+  assert.equal(await page.evaluate("model.offer"), null);
+  await page.reload();
+  await page.locator("#guide .done", { hasText: "Send a burst" }).waitFor();
+  await page.getByRole("button", { name: "Whole story" }).click();
+  await tells(page, "The load was stopped");
 });
 
 test("another web page reaches nothing", async (t) => {

@@ -92,9 +92,10 @@ test("a leader that is cut off commits nothing, and its entries are replaced", a
   const place = Number(old.slice(1)) - 1;
   await page.locator("#load").getByText("0", { exact: true }).click();
   await tells(page, "No client writes now");
-  const marked = '<u>grün</u> "\\';
+  const marked = '<u>grün</u>   "\\';
   assert.equal(await call(page, old, "Put", marked), "OK");
   assert.equal(await call(page, old, "Linearizable get"), `“${marked}”`);
+  assert.ok((await page.locator("#key li").first().innerText()).includes(marked));
   assert.equal(await page.locator("u").count(), 0);
   assert.equal(holdfast("get", "holdfast-playground/page/yours", "--playground"), `${marked}\n`);
   await says(page, "All is well.");
@@ -102,6 +103,7 @@ test("a leader that is cut off commits nothing, and its entries are replaced", a
   await page.getByRole("button", { name: "Cut the leader off" }).click();
   await page.locator(`[data-member=${old}].trouble`).waitFor();
   assert.equal(await call(page, old, "Put", "lost"), "No OK: the outcome is unknown.");
+  assert.doesNotMatch(await page.locator("#key").innerText(), /: \)/);
   await page.locator("#guide", { hasText: "Only a majority commits" }).waitFor();
   const leader = await page.locator(".member.leads").getAttribute("data-member");
   assert.equal(await call(page, leader, "Put", "new"), "OK");
@@ -136,7 +138,7 @@ test("two leaders are shown while there are two, and their logs part under load"
   await tells(page, `Two leaders: ${old} in term 1`);
   await page.getByText("logs part at").waitFor();
   assert.match(await page.locator(`[data-member=${old}]`).innerText(), /leader, term\s1/);
-  await page.waitForFunction(() => model.now - model.story.begun > 3.5e6);
+  await page.waitForFunction(() => model.now - model.faults.values().next().value.at > 3.5e6);
   assert.match(await page.locator("#margin").textContent(), /so one more may fail/);
   assert.match(await page.locator("#status").textContent(), /tolerates 1 more failure/);
   await picture(page, "two-leaders", false);

@@ -31,7 +31,9 @@ class PageDoorTest : public testing::Test {
                 },
                 .call_key = [this](const KeyCall& call) -> kj::Promise<std::string> {
                   return orders_.emplace_back(call.value.value_or("get"));
-                }});
+                },
+                .play = [this](const std::string& name, bool,
+                               const std::string&) { orders_.push_back(name); }});
     door_ = std::move(door).value();
     // http://127.0.0.1:PORT/TOKEN/
     const std::string address = door_->address().substr(std::string("http://").size());
@@ -174,14 +176,14 @@ TEST_F(PageDoorTest, FramesComeAsEvents) {
   EXPECT_GT(watched_, 1);
 }
 
-TEST(FrameLog, KeepsTheNewest) {
-  FrameLog log;
-  for (std::size_t i = 0; i < FrameLog::kMost + 5; ++i) log.add(std::to_string(i));
-  EXPECT_EQ(log.begin(), 5u);
-  EXPECT_EQ(log.at(log.begin()), "5");
-  EXPECT_EQ(log.at(log.end() - 1), std::to_string(FrameLog::kMost + 4));
-  log.clear();
-  EXPECT_EQ(log.begin(), log.end());
+TEST_F(PageDoorTest, AScenarioPassesTheSameGuard) {
+  const std::string post = "POST " + root_ + "play", file = "Holdfast-Play: file a%20b\r\n";
+  EXPECT_TRUE(ask("POST /play", file).starts_with(kRefused));
+  EXPECT_TRUE(ask(post, file + "Origin: null\r\n").starts_with(kRefused));
+  EXPECT_TRUE(ask(post).starts_with("HTTP/1.1 400 "));
+  EXPECT_TRUE(orders_.empty());
+  EXPECT_TRUE(ask(post, file).starts_with(kGood));
+  EXPECT_EQ(orders_, std::vector<std::string>{"a b"});
 }
 
 TEST(OwnKey, KnowsWhichOldNumberProvesALoss) {
