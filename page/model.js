@@ -26,7 +26,7 @@ class Model {
     this.names = names ?? Array.from({ length: members }, (_, i) => `n${i + 1}`);
     /// What the cluster has found out: see cli/playground/page_verdict.h.
     this.verdict = { healthy: false, writes: "unknown", out: [], conditions: [] };
-    this.story = []; // entries as in cli/playground/page_words.h, in the order of their times
+    this.story = []; // entries as in cli/playground/story/words.h, in the order of their times
     this.gone = 0; // so many older entries are not kept
     this.last_day = []; // what `holdfast why` tells, as such entries
     this.story_version = 0; // counts the changes of these two
@@ -34,7 +34,7 @@ class Model {
     this.cuts = new Map(); // links that are cut now, by the order that cut them: {links, leader}
     /// Every fault, for the chart: {key, member, verb, from, to}. Links have no member.
     this.bands = [];
-    this.offer = null; // the open load of this incident: see cli/playground/page_burst.h
+    this.offer = null; // the open load of this incident: see cli/playground/story/burst.h
     this.lessons = []; // the names of those that were played
     this.can_save = false;
     this.is_busy = false; // a scenario or a load goes on

@@ -1,4 +1,4 @@
-// Draws the story, which the playground keeps (cli/playground/page_story.h), or the last day.
+// Draws the story, which the playground keeps (cli/playground/story/story.h), or the last day.
 "use strict";
 
 const SIGNS = { fault: "✕", found: "!", step: "→", good: "✓" };

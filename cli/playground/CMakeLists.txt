@@ -1,4 +1,4 @@
-holdfast_library(playground DEPENDS holdfast_ctl CapnProto::kj-http)
+holdfast_library(playground DEPENDS holdfast_ctl CapnProto::kj-http PARTS story)
 
 # The page.
 set(page ${PROJECT_SOURCE_DIR}/page)

@@ -11,7 +11,7 @@
 #include "base/ids.h"
 #include "cli/command/print.h"
 #include "cli/playground/page_files.h"
-#include "cli/playground/page_player.h"
+#include "cli/playground/story/player.h"
 #include "lab/act.h"
 #include "net/connection.h"
 #include "net/http_guard.h"

@@ -17,8 +17,8 @@
 #include "cli/playground/page_key.h"
 #include "cli/playground/page_load.h"
 #include "cli/playground/page_members.h"
-#include "cli/playground/page_player.h"
-#include "cli/playground/page_story.h"
+#include "cli/playground/story/player.h"
+#include "cli/playground/story/story.h"
 #include "lab/troubles.h"
 #include "net/loop.h"
 
@@ -71,7 +71,7 @@ class PageFeed {
   /// - verdict: see page_verdict.h;
   /// - faults: what is wrong on purpose: act (lab/acts.cc), the whole order, member, at_ms, who was
   ///   the leader then, and the links that it cuts;
-  /// - offer: the open load of the newest incident (page_burst.h), or null;
+  /// - offer: the open load of the newest incident (story/burst.h), or null;
   /// - pause_ms, pause_beside_ms: the longest time without an answer since all was well;
   /// - clients: how many write;
   /// - can_save: whether there was an order; is_busy: whether a scenario or a load goes on;

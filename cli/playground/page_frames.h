@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/playground/page_words.h"
-#include "cli/playground/recent.h"
+#include "cli/playground/story/recent.h"
+#include "cli/playground/story/words.h"
 
 namespace client::ctl::playground {
 
@@ -32,7 +32,7 @@ class FrameLog {
 
   /// Returns the frames after `place` as server-sent events, and moves `place` to their end. The
   /// last of them also has what else is new to the viewer:
-  /// - story: further entries (page_words.h), and `gone`: how many older ones are not kept;
+  /// - story: further entries (story/words.h), and `gone`: how many older ones are not kept;
   /// - last_day: all of its entries.
   std::string read(Place& place) const;
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/playground/page_story.h"
+#include "cli/playground/story/story.h"
 #include "lab/cluster.h"
 #include "net/loop.h"
 

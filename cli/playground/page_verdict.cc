@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/wire_names.h"
-#include "cli/playground/page_words.h"
+#include "cli/playground/story/words.h"
 #include "client/verdict/writes.h"
 
 namespace client::ctl::playground {

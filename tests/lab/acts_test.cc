@@ -218,5 +218,18 @@ TEST(Orders, NameWhatWasBrokenByItsPlace) {
   EXPECT_FALSE(aim(parse_order("heal broken3").value(), kNames, "n2").is_ok());
 }
 
+TEST(Orders, HealingEndsAPartitionOnlyIfOneSideIsLeft) {
+  const auto ends = [](const std::string& groups, const std::vector<std::size_t>& healed) {
+    const Order order = parse_order("partition " + groups).value();
+    return ends_partition(aim(order, {"n1", "n2", "n3", "n4", "n5"}, "").value(), healed);
+  };
+  EXPECT_FALSE(ends("n1,n2/n3,n4,n5", {0}));
+  EXPECT_FALSE(ends("n1,n2/n3,n4,n5", {4}));
+  EXPECT_FALSE(ends("n1/n2/n3,n4,n5", {0}));
+  EXPECT_TRUE(ends("n1,n2/n3,n4,n5", {0, 1}));
+  EXPECT_TRUE(ends("n1,n2/n3,n4,n5", {2, 3, 4}));
+  EXPECT_TRUE(ends("n1/n2/n3,n4,n5", {0, 1, 2, 3, 4}));
+}
+
 }  // namespace
 }  // namespace lab

@@ -300,6 +300,6 @@ test("each condition is told, and in words", () => {
   const source = readFileSync(join(__dirname, "../../base/wire_names.h"), "utf8");
   const kinds = source.match(/^namespace base::kind.*?^}/ms)[0].match(/(?<== ")[a-z-]+/g);
   assert.ok(kinds.includes("stalled"));
-  const words = readFileSync(join(__dirname, "../../cli/playground/page_words.cc"), "utf8");
+  const words = readFileSync(join(__dirname, "../../cli/playground/story/words.cc"), "utf8");
   for (const kind of kinds) assert.ok(words.includes(`{"${kind}", "`), kind);
 });

@@ -1,5 +1,5 @@
 // The story of a playground, its saved scenario, and what a viewer gets of them.
-#include "cli/playground/page_story.h"
+#include "cli/playground/story/story.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "cli/playground/recent.h"
+#include "cli/playground/story/recent.h"
 #include "lab/act.h"
 
 namespace client::ctl::playground {

@@ -15,11 +15,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/playground/page_burst.h"
-#include "cli/playground/page_clicks.h"
-#include "cli/playground/page_pauses.h"
-#include "cli/playground/page_player.h"
-#include "cli/playground/page_words.h"
+#include "cli/playground/story/burst.h"
+#include "cli/playground/story/clicks.h"
+#include "cli/playground/story/pauses.h"
+#include "cli/playground/story/player.h"
+#include "cli/playground/story/words.h"
 #include "lab/troubles.h"
 
 namespace client::ctl::playground {

@@ -1,4 +1,4 @@
-#include "cli/playground/page_player.h"
+#include "cli/playground/story/player.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "cli/playground/page_clicks.h"
+#include "cli/playground/story/clicks.h"
 
 #include <algorithm>
 

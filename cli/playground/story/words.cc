@@ -1,4 +1,4 @@
-#include "cli/playground/page_words.h"
+#include "cli/playground/story/words.h"
 
 #include <algorithm>
 #include <map>

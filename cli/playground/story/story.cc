@@ -1,4 +1,4 @@
-#include "cli/playground/page_story.h"
+#include "cli/playground/story/story.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "cli/playground/page_pauses.h"
+#include "cli/playground/story/pauses.h"
 
 #include <algorithm>
 #include <utility>

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/playground/page_words.h"
+#include "cli/playground/story/words.h"
 #include "lab/offer.h"
 #include "lab/scenario.h"
 

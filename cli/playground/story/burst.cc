@@ -1,4 +1,4 @@
-#include "cli/playground/page_burst.h"
+#include "cli/playground/story/burst.h"
 
 #include <algorithm>
 

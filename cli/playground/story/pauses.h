@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "cli/playground/page_words.h"
+#include "cli/playground/story/words.h"
 
 namespace client::ctl::playground {
 
