@@ -17,7 +17,7 @@ const LESSONS = [
   {
     name: "split-brain",
     button: "Cut the leader off",
-    about: "It runs on, and does not know that the others elect a new one. Whose writes count?",
+    about: "The leader runs on, and does not know that the others elect a new one. Whose writes count?",
     steps: ["500ms isolate leader"],
     taught:
       "Only a majority commits, so the old leader confirmed nothing. When it returns, the new " +
@@ -48,7 +48,7 @@ const LESSONS = [
   {
     name: "gray-failure",
     button: "Let the leader get stuck",
-    about: "It still sends heartbeats, but finishes no work. Who notices?",
+    about: "The leader still sends heartbeats, but finishes no work. Who notices?",
     steps: ["500ms stall leader --thread apply"],
     taught: "Heartbeats prove only that a member runs.",
     came: (model) => succession(model, "noticed that it applies no entry"),

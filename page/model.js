@@ -228,7 +228,7 @@ class Model {
     if (!this.leader || this.verdict.writes === "stopped" || (fault && !fault_of(fault.verb).slows))
       return false;
     const waits = this.now - this.last_write;
-    if (waits > STAYS_SLOW * this.time_scale) return false;
+    if (this.clients === 0 || waits > STAYS_SLOW * this.time_scale) return false;
     return this.pace.is_slow || (waits > this.long_pause && this.is_slowed());
   }
   /// Whether nothing that was done to the cluster lasts.

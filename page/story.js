@@ -43,6 +43,7 @@ function show_story(model, wanted) {
       make("i", { ariaHidden: "true" }, SIGNS[kind]),
       make("div", {}, make("b", {}, text), make("span", {}, more)),
     );
+    item.classList.toggle("begins", begins);
     item.classList.toggle("cause", entry === cause);
     item.classList.toggle("election", entry === election && !(cause?.at_ms > at_ms));
     story.append(item);

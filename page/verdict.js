@@ -127,13 +127,16 @@ function why_writes_wait(model) {
   return [["Writes wait ", "bad"], [`for ${leader}, ${which}.`]];
 }
 
-/// Healing a member that works, or that is out of reach of those that do, ends no outage.
+/// Members are named only if each that does not work has a fault of its own. Otherwise one may be
+/// out for lack of the others, and healing somebody else would help, too.
 function what_to_heal(model) {
-  const { to_heal, out } = model.verdict;
-  const working = model.voters().filter((name) => !model.out().includes(name));
-  const names = (out ?? []).filter((name) => !working.some((other) => model.is_cut(name, other)));
-  if (model.cuts.size && (!model.faults.size || names.length < to_heal)) return "The links";
-  if (!names.length || names.length < to_heal)
+  const { faults, cuts, verdict } = model;
+  const { to_heal } = verdict;
+  if (cuts.size && !faults.size) return "The links";
+  const names = model.names.filter((name) => verdict.out?.includes(name));
+  const has_fault = (name) =>
+    !model.member(name).runs || (faults.has(name) && !fault_of(faults.get(name).verb).slows);
+  if (cuts.size || !names.length || names.length < to_heal || !names.every(has_fault))
     return `At least ${number_of_members(to_heal).toLowerCase()}`;
   return names.length === to_heal ? list(names) : `At least ${in_letters(to_heal)} of ${list(names)}`;
 }

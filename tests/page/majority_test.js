@@ -127,6 +127,7 @@ test("healing one member is one step, and leaves a partition", async (t) => {
     holdfast("playground", act, "n1");
     await page.locator("[data-member=n1][aria-label$='Heal it']").click();
     await page.waitForFunction(() => !model.faults.size);
+    await tells(page, "The partition stays.");
     await parts();
   }
   const steps = (await save(page)).match(/(?<=ms {2})[a-z]+/g).slice(-6);

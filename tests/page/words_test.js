@@ -269,7 +269,10 @@ test("ring and headline agree on who works, and those are named whose healing he
   assert.match(sentence(model), /Two of five work/);
   assert.deepEqual(FIVE.filter((name) => model.state(name).works !== false), ["n4", "n5"]);
   const parted = fault("partition", "n1", 1000, PARTED);
-  assert.equal(stopped(["n1", "n2", "n3"], 1, parted, kills[0], kills[2]), "n3 must be healed");
+  assert.equal(stopped(["n3", "n4", "n5"], 1, parted, kills[2]), "At least one member must be healed");
+  // Of members that are each alone, the verdict may count the one that is cut off.
+  const alone = stopped(["n1", "n2", "n3", "n5"], 2, ...kills, fault("isolate", "n4"));
+  assert.equal(alone, "At least two members must be healed");
 });
 
 test("rates and lags do not jump when members come or go", () => {

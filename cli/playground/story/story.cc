@@ -131,6 +131,9 @@ void Story::tell_order(const Done& done) {
   if (breaks) pauses_.broke(at_ms, faults_.empty());
   if (is_act && !breaks) start_afresh(healed_ms_ = at_ms);
   take_standing(done.standing, at_ms);
+  const auto is_parted = [](const Fault& each) { return each.standing.act->is("partition"); };
+  if (is_act && order.act->is("heal") && std::ranges::any_of(faults_, is_parted))
+    entry.more = "The partition stays. “Heal everything” ends it.";
   const bool hits_leader = breaks && std::ranges::any_of(faults_, [&](const Fault& each) {
                              return each.standing.since_ms >= done.began_ms && each.links.empty() &&
                                     names_[each.standing.member] == leader_;
