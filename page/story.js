@@ -29,7 +29,8 @@ function show_story(model, wanted) {
   const shown = { "whole-story": model.story, "last-day": model.last_day }[view] ?? incident;
   // However much follows, the newest order and the election that it has caused stay in sight.
   const cause = view ? null : shown.findLast(({ what }) => what === "order");
-  const election = view ? null : shown.findLast(({ what }) => what === "became-leader");
+  // The result of an open load needs that room.
+  const election = view || model.offer ? null : shown.findLast(({ what }) => what === "became-leader");
   let begun = shown[0]?.at_ms;
   for (const entry of shown) {
     const { at_ms, kind, text, more, begins } = entry;

@@ -149,7 +149,7 @@ std::string PageFeed::frame(const ClusterStatus& verdict, std::uint64_t at_ms) {
   // A healing is told as of its beginning, and the process comes a moment later.
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     const auto is_its = [&](const ordered_json& fault) {
-      return fault["member"] == cluster_.name(i);
+      return fault.value("member", "") == cluster_.name(i);
     };
     if (cluster_.node(i).process &&
         std::none_of(json["faults"].begin(), json["faults"].end(), is_its))

@@ -263,7 +263,7 @@ TEST(Playground, ThePageGivesTheTimesOfWhy) {
   EXPECT_EQ(told_fault["member"], fault["member"]);
   EXPECT_EQ(told_leader["at_ms"], next["at_ms"]);
   EXPECT_NE(told_leader["member"], fault["member"]);
-  EXPECT_EQ(told_leader["member"].get<std::string>() + " leads now", next["text"]);
+  EXPECT_EQ(told_leader["member"].get<std::string>() + " leads now", next.value("text", ""));
   EXPECT_EQ(told_leader["took_ms"], next["took_ms"]);
 
   // The command line breaks and heals things, too, and the page shows it.
