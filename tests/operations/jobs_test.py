@@ -73,13 +73,18 @@ class Jobs(Operated):
         super().setUp()
         self.addresses = {"n1": self.addresses["n1"]}
         self.environment["HOLDFAST_ENDPOINTS"] = self.addresses["n1"]["client"]
+        # Dozens of processes start at once. Without a timeout, a command gives up on a member that they slow down.
+        self.environment["HOLDFAST_TIMEOUT"] = "30s"
         self.start_all()
         (self.folder / "work").write_text(WORK)
         for flag in "working", "serving":
             (self.folder / flag).touch()
 
     def numbers_in(self, name):
-        return [int(word) for word in self.until(lambda: self.log(name)).splitlines()[0].split()]
+        def notes():
+            return f"{name} has not begun:\n" + "".join(map(Path.read_text, self.folder.glob("*notes.log")))
+
+        return [int(word) for word in self.until(lambda: self.log(name), notes).splitlines()[0].split()]
 
     def signals(self, work, sender=None):
         lines = [line.split() for line in self.log(work).splitlines()[1:]]
