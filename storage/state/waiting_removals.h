@@ -13,8 +13,9 @@ namespace storage {
 
 class WaitingRemovals {
  public:
-  /// So many must not wait any longer. No entry is applied while they are written.
-  static constexpr std::size_t kMost = 32'768;
+  /// So many must not wait any longer. No entry is applied while they are written, which takes up
+  /// to 45 ms with Debian's RocksDB.
+  static constexpr std::size_t kMost = 24'576;
 
   /// The arguments of Engine::remove_events(). Each `note` has the same key.
   void add(std::vector<std::string> keys, kv::EngineRow note);
@@ -26,7 +27,7 @@ class WaitingRemovals {
   /// Whether they should follow the next flush. Each table of removals makes RocksDB rewrite the
   /// old events that stay, so it should be large.
   bool are_due(std::uint64_t memtable_bytes) const {
-    return size() >= kMost / 2 || event_bytes_ >= memtable_bytes;
+    return size() >= kMost * 2 / 3 || event_bytes_ >= memtable_bytes;
   }
   /// Their share of all changes of the history since the first one came.
   double share() const {
