@@ -86,34 +86,37 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
                          raft::Recovered recovered, kv::Position position, FaultPlane& faults,
                          std::optional<FenceMark> fenced) {
   LoopOptions options;
+  MemberOptions& member = options.member;
+  member.join = config.join;
+  member.compact_when_full = config.compact_when_full;
   options.fenced = std::move(fenced);
-  options.replica.cluster = config.cluster;
-  options.replica.tick_ms = config.tick_ms();
+  member.replica.cluster = config.cluster;
+  member.replica.tick_ms = config.tick_ms();
   const storage::Shares shares = storage::shares_at(config.data_dir);
-  options.replica.log_bytes = std::min(config.log_bytes_max, shares.log_bytes);
-  options.replica.pending_bytes = shares.pending_bytes;
+  member.replica.log_bytes = std::min(config.log_bytes_max, shares.log_bytes);
+  member.replica.pending_bytes = shares.pending_bytes;
   // The door refuses what is too much before it costs anything. So the replica takes all that the
   // door lets in, and has some room for operators.
-  options.replica.pending_requests =
+  member.replica.pending_requests =
       config.protections.shedding ? AdmissionLimits().most_calls + 1000 : SIZE_MAX;
-  options.replica.scrub_every_ms = config.scrub_ms;
-  options.replica.first_configuration = first_configuration(config, log);
-  options.observer.awaits_restore = is_marked_as_waiting(config.data_dir);
-  options.observer.pinned = options.replica.pinned = config.pinned_cluster;
-  options.replica.cannot_found = why_cannot_found(config);
-  options.replica.first_retention = kv::kFirstRetention;
-  options.core = core_options(config, log.opening(), log.identity().incarnation);
-  options.recovered = std::move(recovered);
-  options.position = std::move(position);
-  options.links = links_options(config, options.core.seed);
+  member.replica.scrub_every_ms = config.scrub_ms;
+  member.replica.first_configuration = first_configuration(config, log);
+  member.observer.awaits_restore = is_marked_as_waiting(config.data_dir);
+  member.observer.pinned = member.replica.pinned = config.pinned_cluster;
+  member.replica.cannot_found = why_cannot_found(config);
+  member.replica.first_retention = kv::kFirstRetention;
+  member.core = core_options(config, log.opening(), log.identity().incarnation);
+  member.recovered = std::move(recovered);
+  member.position = std::move(position);
+  options.links = links_options(config, member.core.seed);
   options.links.process = {log.identity().incarnation, log.opening().nonce};
-  options.observer.self = config.self;
-  options.observer.epoch = log.opening().epoch;
-  options.observer.auto_join = config.auto_join;
-  options.observer.election_ms = config.election_ms;
-  options.observer.phi_threshold = config.phi_threshold;
-  options.observer.time_scale = config.time_scale;
-  options.observer.limits = condition_limits(config);
+  member.observer.self = config.self;
+  member.observer.epoch = log.opening().epoch;
+  member.observer.auto_join = config.auto_join;
+  member.observer.election_ms = config.election_ms;
+  member.observer.phi_threshold = config.phi_threshold;
+  member.observer.time_scale = config.time_scale;
+  member.observer.limits = condition_limits(config);
   if (config.allow_faults) options.links.faults = &faults.links();
   return options;
 }

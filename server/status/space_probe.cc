@@ -116,11 +116,26 @@ std::string SpaceProbe::reason() const {
            " are free: remove files of other programs (`df -i`)";
   return "the disk is nearly full: " + megabytes(free_bytes()) + " are free, " +
          megabytes(reserve_bytes()) + " are kept for deletes: " +
-         (base::boot_ms() < awaits_snapshot_until_ms_ ? kSnapshotAdvice : advice(used_bytes()));
+         (base::boot_ms() < awaits_snapshot_until_ms_ ? kSnapshotAdvice : advice(used_bytes_));
+}
+
+Room SpaceProbe::read() const {
+  return {.free_bytes = free_bytes(),
+          .reserve_bytes = reserve_bytes(),
+          .state_bytes = state_bytes(),
+          .used_bytes = used_bytes_,
+          .is_low = is_low_,
+          .is_filled_by_puts = is_filled_by_puts_ && !beyond_quota(),
+          .is_near_quota = is_near_quota(),
+          .why_full = full() ? reason() : ""};
+}
+
+bool SpaceProbe::is_near_quota() const {
+  return quota_bytes_ != 0 && !beyond_quota() && state_bytes() >= quota_bytes_ / 5 * 4;
 }
 
 std::string SpaceProbe::warning() const {
-  if (beyond_quota() || state_bytes() < quota_bytes_ / 5 * 4 || quota_bytes_ == 0) return "";
+  if (!is_near_quota()) return "";
   return usage() + ". At the quota, writes are refused: " + advice(state_bytes()) +
          ", or raise the quota";
 }

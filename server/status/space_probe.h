@@ -10,6 +10,7 @@
 #include <string>
 
 #include "health/space.h"
+#include "server/loop/readings.h"
 #include "server/process/process_faults.h"
 #include "storage/volume/volume.h"
 
@@ -68,11 +69,10 @@ class SpaceProbe {
   /// Whether puts are refused, or soon will be, unless compacted history goes at once.
   bool is_urgent() const { return full() || awaits_space_; }
 
-  // As health::FillWatch. Neither an injected fault nor a quota makes these true.
-  bool is_low() const { return is_low_; }
-  bool is_filled_by_puts() const { return is_filled_by_puts_ && !beyond_quota(); }
-  /// Of the volume, by all programs.
-  std::uint64_t used_bytes() const { return used_bytes_; }
+  /// All that the loop needs for a turn. `is_low` and `is_filled_by_puts` are those of
+  /// health::FillWatch: neither an injected fault nor a quota makes them true. `used_bytes` are
+  /// those of all programs on the volume.
+  Room read() const;
 
   /// Whether writes that store something must be refused.
   bool full() const { return low_.load(std::memory_order_relaxed) || beyond_quota(); }
@@ -91,6 +91,7 @@ class SpaceProbe {
   std::optional<storage::Volume> room();
   void note(std::uint64_t free, std::uint64_t reserve, bool low);
   bool beyond_quota() const { return quota_bytes_ != 0 && state_bytes() >= quota_bytes_; }
+  bool is_near_quota() const;
   std::string usage() const;
   std::string advice(std::uint64_t of_bytes) const;
 

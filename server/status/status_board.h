@@ -14,17 +14,11 @@
 
 #include "base/ids.h"
 #include "net/peer/links.h"
-#include "server/detector/observer.h"
-#include "server/replica/replica.h"
+#include "server/loop/member_loop.h"
 
 namespace server {
 
-struct NodeStatus {
-  ReplicaStatus replica;
-  ObserverReport observer;
-  /// Since when something keeps this member from following the others' writes, so that its state
-  /// may be old. On the boot-time clock; 0: nothing does.
-  std::uint64_t unready_since_ms = 0;
+struct NodeStatus : LoopStatus {
   std::vector<std::pair<base::MemberId, net::peer::LinkCounters>> links;
   std::map<base::MemberId, net::peer::Reach> reach;
   /// This process was refused as a copy. The addresses that it knows are those of the originals.

@@ -18,6 +18,7 @@
 #include "kv/state_machine.h"
 #include "kv/types.h"
 #include "raft/core.h"
+#include "server/loop/member_loop.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
 #include "server/replica/replica.h"
@@ -27,15 +28,6 @@ namespace server {
 
 // ---- To the loop, from log, apply and disk ----
 
-/// The digests of the state after the entry at `index`. If `status` is not ok, the state could not
-/// be read.
-struct ScrubbedEvent {
-  base::Index index;
-  base::Status status;
-  kv::ScrubDigests digests;
-};
-/// The process is about to end: Replica::drain().
-struct DrainEvent {};
 using LoopEvent = std::variant<Completion, ScrubbedEvent, kv::HistoryUsage, DrainEvent>;
 /// Sends events to the loop thread, and wakes it once for all of them. Any thread.
 using PostToLoop = std::function<void(std::vector<LoopEvent>)>;

@@ -1,4 +1,4 @@
-// The loop thread. It runs the Raft core, with its clock ticks and the links to the other members.
+// The loop thread. It runs the MemberLoop, with its timer and the links to the other members.
 // It touches no disk and waits for no other thread, so that heartbeats leave in time.
 #pragma once
 
@@ -12,8 +12,7 @@
 #include "net/doorbell.h"
 #include "net/loop.h"
 #include "net/peer/links.h"
-#include "server/detector/observer.h"
-#include "server/replica/replica.h"
+#include "server/loop/member_loop.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
 #include "server/threads/disk_thread.h"
@@ -24,13 +23,9 @@ namespace server {
 
 /// What the loop thread starts with.
 struct LoopOptions {
-  ReplicaOptions replica;
-  raft::Options core;
-  raft::Recovered recovered;
+  MemberOptions member;
   std::optional<FenceMark> fenced;  // by an earlier process
-  kv::Position position;
   net::peer::LinksOptions links;
-  ObserverOptions observer;
 };
 
 /// The threads that the loop gives work to. They must outlive it.
@@ -43,10 +38,6 @@ struct LoopPorts {
   decltype(net::peer::Links::Callbacks::forwarding) forwarding = nullptr;
 };
 
-/// Invariants:
-/// - each turn first tells the core what time it is. So a leader whose loop stood still for too
-///   long steps down before it answers anything;
-/// - each turn ends with Replica::pump(), and sends its answers.
 class LoopThread {
  public:
   static constexpr std::size_t kRequestBytes = 32 << 20;

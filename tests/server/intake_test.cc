@@ -1,4 +1,4 @@
-#include "server/status/intake.h"
+#include "server/loop/intake.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/threads/long_work.h"
+#include "server/loop/long_work.h"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@ namespace {
 
 bool is_pure(const std::string& path) {
   return path.starts_with("raft/") || path.starts_with("kv/") || path.starts_with("health/") ||
-         path.starts_with("server/pipeline/");
+         path.starts_with("server/pipeline/") || path.starts_with("server/loop/");
 }
 
 /// A campaign runs several simulations at the same time, each on a thread, and they share nothing.

@@ -57,11 +57,13 @@ TEST(Tree, CostlyHeadersReachFewSources) {
                    "server/threads/loop_thread.cc", "jepsen/nodes/client_process.cc", "tests/"}));
 }
 
-/// Its layer may include net/, since the replica links it. BannedCalls holds the rest.
-TEST(Tree, ThePipelineReachesNoSocketAndNoClock) {
+/// Their layers may include net/, since the replica links it. BannedCalls holds the rest.
+TEST(Tree, ThePipelineAndTheLoopReachNoSocketAndNoClock) {
   std::vector<std::string> others;
-  for (const Source& each : tree())
-    if (!each.path.starts_with("server/pipeline/")) others.push_back(each.path);
+  for (const Source& each : tree()) {
+    if (!each.path.starts_with("server/pipeline/") && !each.path.starts_with("server/loop/"))
+      others.push_back(each.path);
+  }
   for (const char* header : {"net/loop.h", "net/socket.h", "net/password.h", "base/clock.h", "kj/"})
     expect_none(check_reach(tree(), header, others));
 }

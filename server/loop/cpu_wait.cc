@@ -1,4 +1,4 @@
-#include "server/threads/cpu_wait.h"
+#include "server/loop/cpu_wait.h"
 
 #include <algorithm>
 

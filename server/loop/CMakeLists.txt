@@ -1,0 +1,1 @@
+holdfast_library(server_loop DEPENDS holdfast_server_detector)
