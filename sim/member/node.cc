@@ -49,7 +49,7 @@ Node::Node(std::size_t number, const Options& options, const raft::Configuration
 Node::~Node() = default;
 
 raft::CoreSummary Node::summary() const {
-  return process_->turning ? process_->replica->summary() : process_->summary;
+  return process_->member->is_turning() ? process_->member->replica().summary() : process_->summary;
 }
 
 raft::ProcessId Node::process() const {
@@ -57,7 +57,7 @@ raft::ProcessId Node::process() const {
 }
 
 server::ReplicaStatus Node::status() const {
-  return process_->replica->status();
+  return process_->member->replica().status();
 }
 
 bool Node::ends_soon() const {
@@ -137,45 +137,38 @@ raft::Options Node::core_options(base::Opening opening) {
 
 void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
                         std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered) {
-  const kv::Position position = machine->position();
   const raft::Options core = core_options(log->opening());
   const bool began_empty = server::begins_empty(recovered, core.self, core.incarnation);
-  server::ReplicaOptions replica;
-  replica.cluster = log_disk_->identity().cluster;
-  replica.tick_ms = kTickMs;
-  replica.log_bytes = options_.log_bytes << (options_.uneven_logs ? 4 * (place_ % 3) : 0);
+  server::MemberOptions member;
+  member.replica.cluster = log_disk_->identity().cluster;
+  member.replica.tick_ms = kTickMs;
+  member.replica.log_bytes = options_.log_bytes << (options_.uneven_logs ? 4 * (place_ % 3) : 0);
+  member.core = core;
+  member.recovered = std::move(recovered);
+  member.position = machine->position();
+  member.observer.self = core.self;
+  member.observer.epoch = core.opening.epoch;
+  member.observer.limits.tick_ms = kTickMs;
+  member.observes = options_.observers;
   paused_ = false;
   process_ = std::make_unique<Process>();
   process_->id = {core.incarnation, core.opening.nonce};
   process_->log =
       std::make_unique<LogDisk>(*surroundings_.queue, random_, disk_behaviour_, std::move(log),
                                 options_.mistakes.acknowledge_before_sync, log_completions());
-  process_->fence.emplace(position, recovered);
-  process_->fenced_log = std::make_unique<FencedLog>(*process_->log, *process_->fence);
   process_->apply = std::make_unique<ApplyWorker>(
       *surroundings_.queue, random_, apply_behaviour_, std::move(machine),
       options_.mistakes.skip_entry && number_ == 0, apply_completions());
   process_->snapshots =
       std::make_unique<SnapshotWorker>(*surroundings_.queue, random_, *process_->apply,
                                        options_.chunk_bytes, snapshot_completions());
-  process_->replica = std::make_unique<server::Replica>(
-      replica, core, std::move(recovered), position,
-      server::ReplicaPorts{process_->fenced_log.get(), process_->apply.get(),
-                           process_->snapshots.get(), this, this, this});
-  process_->summary = process_->replica->summary();
+  const server::ReplicaPorts ports{
+      process_->log.get(), process_->apply.get(), process_->snapshots.get(), this, this, this};
+  process_->member = std::make_unique<server::MemberLoop>(std::move(member),
+                                                          server::MemberPorts{ports, this, this});
+  process_->summary = process_->member->replica().summary();
   make_pipeline(began_empty);
   process_->apply->report_leases();
-  if (!options_.observers) return;
-  server::ObserverOptions observer;
-  observer.self = core.self;
-  observer.epoch = core.opening.epoch;
-  observer.limits.tick_ms = kTickMs;
-  process_->observation = std::make_unique<Observation>(
-      observer, ObservationPorts{process_->replica.get(), surroundings_.send_rows,
-                                 [this](const health::Condition& condition, bool stands) {
-                                   condition_changed(condition, stands);
-                                 }});
-  process_->fenced_log->measure(process_->observation->meter());
 }
 
 void Node::make_pipeline(bool began_empty) {

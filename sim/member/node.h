@@ -1,6 +1,6 @@
 // One node of the cluster: its disks, and the process that runs on them now. The process has a real
-// server::Replica. LogDisk, ApplyWorker and SnapshotWorker stand for the threads of the server.
-// Node itself stands for the loop thread: it calls the replica, and carries its messages and
+// server::MemberLoop. LogDisk, ApplyWorker and SnapshotWorker stand for the threads of the server.
+// Node itself stands for the loop thread: it gives the loop its turns, and carries its messages and
 // answers. Disks outlive a process. Runs on the thread of the simulation.
 #pragma once
 
@@ -14,13 +14,13 @@
 
 #include "base/random.h"
 #include "raft/copy_fence.h"
+#include "server/loop/member_loop.h"
 #include "server/pipeline/call.h"
 #include "server/replica/replica.h"
 #include "server/replica/requests.h"
 #include "sim/checks/checks.h"
 #include "sim/member/apply_worker.h"
 #include "sim/member/log_disk.h"
-#include "sim/member/observation.h"
 #include "sim/member/snapshot_worker.h"
 #include "sim/world/event_queue.h"
 #include "sim/world/ids.h"
@@ -76,11 +76,12 @@ struct NodeSurroundings {
   std::function<void(std::size_t node)> ended;
 };
 
-/// Invariants:
-/// - As in the server, each turn first tells the replica the time, then does its work, then calls
-///   pump(), and then passes on answers.
-/// - Nothing that an ended process had asked for reaches a later process.
-class Node : private server::Transport, private server::ClientPort, private server::TraceSink {
+/// Invariant: nothing that an ended process had asked for reaches a later process.
+class Node : private server::Transport,
+             private server::ClientPort,
+             private server::TraceSink,
+             private server::ReadingsPort,
+             private server::MemberPort {
  public:
   using Answer = std::function<void(const server::RequestOutcome& outcome)>;
 
@@ -248,11 +249,11 @@ class Node : private server::Transport, private server::ClientPort, private serv
   LogCompletions log_completions();
   ApplyCompletions apply_completions();
   SnapshotCompletions snapshot_completions();
-  template <class Work>
-  void turn(Work work);
-  /// Passes the result of a port to the replica, in a turn of its own.
+  void turn(const std::function<void()>& events);
+  /// Passes an event to the loop, in a turn of its own.
+  template <class Event>
+  void take(Event event);
   void complete(server::Completion completion);
-  void condition_changed(const health::Condition& condition, bool stands);
   void tick();
   void end_later(Time delay, bool orderly);
   void end_process();
@@ -277,6 +278,27 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void members_changed(const raft::Configuration&) override {}  // the network reaches everybody
   void finish(std::uint64_t request, server::RequestOutcome outcome) override;
   void trace(const raft::TraceEvent& event) override;
+
+  // ReadingsPort, and the readings of each turn
+  server::Room room() const;
+  server::RoundReadings read_round() const override;
+  server::OwnReading read_self(const server::ReplicaStatus&, std::uint64_t) const override;
+  std::vector<server::CallingStore> calling_stores() const override { return {}; }
+
+  // MemberPort
+  void begin_round() override {}  // the simulated links need no care
+  void publish(server::LoopStatus status, bool is_news) override;
+  void send_rows(base::MemberId to, const std::string& rows) override {
+    surroundings_.send_rows(to, rows);
+  }
+  std::string name_of(base::MemberId id) const override;
+  void condition_changed(const health::Condition& condition, bool stands) override;
+  void discard_state(const std::string& reason) override;
+  void fenced(const std::string& reason) override;
+  void refused(const raft::Message&, server::GenerationFence&) override;
+  void sample_history() override;
+  void note_history(std::uint64_t, bool) override {}
+  void compacted_for_room(const std::string& reason, base::Term) override;
 
   const std::size_t number_;
   /// Its number for the checks; differs from number_ once it was displaced.

@@ -1,4 +1,4 @@
-// What ends with a process of a simulated node (node.h). Only node.cc and node_turns.cc include
+// What ends with a process of a simulated node (node.h). Only the sources of Node include
 // this.
 #pragma once
 
@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "server/status/apply_backlog.h"
-#include "sim/member/fenced_log.h"
 #include "sim/member/node.h"
 #include "sim/member/pipeline_host.h"
 
@@ -24,26 +23,29 @@ struct Node::Process {
   const std::shared_ptr<bool> alive = std::make_shared<bool>(true);
   raft::ProcessId id;
   std::unique_ptr<LogDisk> log;
-  std::optional<server::GenerationFence> fence;
-  std::unique_ptr<FencedLog> fenced_log;
   std::unique_ptr<ApplyWorker> apply;
   std::unique_ptr<SnapshotWorker> snapshots;
-  std::unique_ptr<server::Replica> replica;
-  std::unique_ptr<Observation> observation;  // null: this run has no observers
+  std::unique_ptr<server::MemberLoop> member;
   std::unique_ptr<PipelineHost> pipeline;
-  bool status_changed = false;               // in this turn
-  std::vector<std::function<void()>> inbox;  // what has arrived during a pause
+  std::vector<health::Condition> conditions;  // as the loop has last published them
+  std::vector<std::function<void()>> inbox;   // what has arrived during a pause
   server::ApplyBacklog backlog;
   std::map<std::uint64_t, Answer> answers;
   std::vector<std::pair<std::uint64_t, server::RequestOutcome>> finished;  // in this turn
   std::uint64_t next_request = 1;
   std::optional<base::Index> installed;  // a snapshot that was installed in this turn
   bool state_failed = false;
-  bool turning = false;
   raft::CoreSummary summary;  // as it was after the last turn; only a turn changes it
   bool ending = false;        // the process will end by itself soon
 
   ~Process() { *alive = false; }
 };
+
+template <class Event>
+void Node::take(Event event) {
+  post([this, event = std::move(event)]() mutable {
+    turn([&] { process_->member->take(std::move(event)); });
+  });
+}
 
 }  // namespace sim

@@ -38,29 +38,9 @@ server::RequestOutcome outcome_of(server::Answer&& answer, bool is_read) {
 
 // ---- Turns ----
 
-template <class Work>
-void Node::turn(Work work) {
-  CHECK(!process_->turning, "a port called back from within a turn");
-  process_->turning = true;
-  server::Replica& replica = *process_->replica;
-  std::optional<health::ClockVerdict> agreed;
-  if (process_->observation != nullptr) agreed = process_->observation->begin(boot_us(), wall_ms());
-  replica.advance(boot_us() / 1000, wall_ms(), agreed);
-  replica.refuse_stores(full_ ? "less room than the reserve" : "");
-  work();
-  replica.pump();
-  if (process_->observation != nullptr)
-    process_->observation->end(boot_us(), [&] {
-      server::OwnReading own;
-      own.times = process_->apply->times();
-      if (const Time sync = apply_behaviour_.state_sync; sync != 0) {
-        const Time age = (surroundings_.queue->now() - apply_behaviour_.state_syncs_from) % sync;
-        own.disk.pending.push_back(
-            {base::DiskCall::Kind::kSync, false, boot_us() - std::min(age, boot_us())});
-      }
-      return own;
-    });
-  process_->turning = false;
+void Node::turn(const std::function<void()>& events) {
+  process_->member->turn({boot_us(), wall_ms(), room()}, events);
+  const server::Replica& replica = process_->member->replica();
   process_->summary = replica.summary();
   process_->backlog.note(process_->summary.commit, process_->summary.applied, boot_us());
   surroundings_.checks->observed(place_, process_->summary, surroundings_.queue->now());
@@ -69,7 +49,6 @@ void Node::turn(Work work) {
     lost_state_ = lost_state_ && process_->summary.needs_snapshot;
     surroundings_.checks->installed(place_, *index, replica.status().core);
   }
-  process_->pipeline->publish(std::exchange(process_->status_changed, false));
   auto finished = std::exchange(process_->finished, {});
   for (auto& [request, outcome] : finished) {
     const auto at = process_->answers.find(request);
@@ -123,41 +102,27 @@ void Node::receive(raft::Message message) {
   // The sender does not know yet that this node is another member now.
   if (message.to != id()) return surroundings_.journal->count("message to a member that is gone");
   post([this, message = std::move(message)]() mutable {
-    if (!process_->fence->admits(message)) {
-      return surroundings_.journal->count("message of another generation refused");
-    }
-    surroundings_.checks->heard(place_, message);
-    turn([&] {
-      if (process_->observation != nullptr) process_->observation->meter().received(message);
-      process_->replica->receive(std::move(message));
-    });
+    const server::MemberLoop& member = *process_->member;
+    if (!member.replica().is_other_cluster(message.cluster) && member.generation().admits(message))
+      surroundings_.checks->heard(place_, message);
+    turn([&] { process_->member->take(std::move(message)); });
   });
 }
 void Node::receive_rows(base::MemberId from, std::string rows) {
-  post([this, from, rows = std::move(rows)] {
-    if (process_->observation == nullptr) return;
-    turn([&] { process_->observation->receive(from, rows, boot_us()); });
-  });
+  take(server::RowsEvent{from, std::move(rows)});
 }
 void Node::link_up(base::MemberId peer) {
-  post([this, peer] { turn([&] { process_->replica->link_up(peer); }); });
+  take(server::LinkUpEvent{peer});
 }
 void Node::link_down(base::MemberId peer) {
   post([this, peer] {
-    turn([&] { process_->replica->link_down(peer); });
+    turn([&] { process_->member->take(raft::LinkDown{peer}); });
     process_->pipeline->link_down(peer);
   });
 }
 
 void Node::complete(server::Completion completion) {
-  post([this, completion = std::move(completion)]() mutable {
-    turn([&] {
-      const auto* persisted = std::get_if<raft::Persisted>(&completion);
-      if (persisted != nullptr && process_->observation != nullptr)
-        process_->observation->meter().logged(persisted->ordinal);
-      process_->replica->complete(std::move(completion));
-    });
-  });
+  take(std::move(completion));
 }
 
 LogCompletions Node::log_completions() {
@@ -253,7 +218,7 @@ void Node::end_by_state(const base::Status& failure) {
 }
 
 void Node::shut_down() {
-  post([this] { turn([this] { process_->replica->drain(); }); });
+  take(server::DrainEvent());
   end_later(kDrain, true);
 }
 
@@ -270,18 +235,16 @@ void Node::submit(server::ClientRequest request, Answer answer) {
   // So a retry also meets a refusal that ends its call.
   constexpr std::uint64_t kFullOneIn = 50;
   turn([&] {
-    server::Replica& replica = *process_->replica;
-    const bool is_full_for_it = options_.spurious_refusals && !full_ && random_.chance(kFullOneIn);
-    if (is_full_for_it) replica.refuse_stores("no room for a moment");
     request.id = process_->next_request++;
     process_->answers.emplace(request.id, std::move(answer));
     // The pipeline derives an id from the name. Here the name is the id (ids.h).
     if (auto* change = std::get_if<server::MemberChange>(&request.body))
       (void)base::from_hex(change->name, &change->id.value);
-    server::submit(std::move(request), replica, *this, boot_us() / 1000, [this](bool) {
-      return process_->observation == nullptr ? 0 : process_->observation->operator_chose();
-    });
-    if (is_full_for_it) replica.refuse_stores("");
+    const auto* write = std::get_if<server::WriteRequest>(&request.body);
+    if (options_.spurious_refusals && write != nullptr && !write->stores_nothing && leads() &&
+        random_.chance(kFullOneIn))
+      return process_->member->refuse(request.id, {base::Code::kDiskFull, "no room for a moment"});
+    process_->member->take(std::move(request));
   });
 }
 std::uint64_t Node::apply_waits_us() const {
@@ -375,35 +338,13 @@ bool Node::installs() const {
   return running() && process_->apply->installs();
 }
 
-void Node::send(raft::Message message) {
-  message.generation = process_->fence->own();
-  if (process_->observation != nullptr) process_->observation->meter().sending(message);
-  // A running installation ends soon after a pull is sent. So a snapshot sometimes replaces the log
-  // while the member waits for entries that continue the old one.
-  constexpr Time kRoundTrip = 3 * kMillisecond;
-  if (std::holds_alternative<raft::Pull>(message.body)) {
-    surroundings_.journal->count(installs() ? "pull while a snapshot is installed" : "pull");
-    process_->apply->end_installation(kRoundTrip);
-  }
-  surroundings_.checks->sent(place_, message);
-  surroundings_.send(std::move(message));
-}
-
-void Node::finish(std::uint64_t request, server::RequestOutcome outcome) {
-  surroundings_.journal->mix({4, number_, request,
-                              static_cast<std::uint64_t>(outcome.status.code()),
-                              outcome.header.applied.value});
-  process_->finished.emplace_back(request, std::move(outcome));
-}
-
 std::vector<health::Condition> Node::conditions() const {
-  if (!running() || paused_ || process_->observation == nullptr) return {};
-  return process_->observation->observer().conditions();
+  if (!running() || paused_ || !options_.observers) return {};
+  return process_->conditions;
 }
 
 health::WritePath Node::write_path() const {
-  if (process_->observation == nullptr) return {};
-  return process_->observation->observer().write_path();
+  return process_->member->observer().write_path();
 }
 
 base::Result<schema::MemberStatus> Node::member_status() const {
@@ -423,65 +364,17 @@ base::Result<schema::MemberStatus> Node::member_status() const {
   answer.terms = replica.terms;
   answer.name = member_name(id());
   answer.role = server::role_name(core, id(), now_ms, now_ms, {});
-  if (process_->observation != nullptr)
-    answer.stops_to_outage = process_->observation->observer().stops_to_outage();
+  answer.stops_to_outage = process_->member->observer().stops_to_outage();
   if (found.empty()) return answer;
   // Real members close a link that is silent for so long (net/peer/links.h). Simulated ones do not.
   constexpr std::uint32_t kSilentMs = 2000;
-  const server::ObserverReport report = process_->observation->observer().report(boot_us());
+  const server::ObserverReport report = process_->member->observer().report(boot_us());
   for (schema::PeerStatus& peer : answer.peers) {
     const health::LinkView* link =
         report.rows.empty() ? nullptr : report.rows[0].row.find(peer.member);
     if (link != nullptr && link->silent_ms > kSilentMs) peer.link_up = false;
   }
   return answer;
-}
-
-void Node::condition_changed(const health::Condition& condition, bool stands) {
-  Journal& journal = *surroundings_.journal;
-  const std::string kind(health::name_of(condition.kind));
-  journal.mix(
-      {8, number_, static_cast<std::uint64_t>(condition.kind), condition.subject.value, stands});
-  journal.count((stands ? "condition " : "end of the condition ") + kind);
-  if (journal.wants_lines()) {
-    journal.line("n" + std::to_string(number_) + (stands ? " finds n" : " no longer finds n") +
-                 std::to_string(number_of(condition.subject)) + " " + health::to_string(condition));
-  }
-  if (journal.wants_events()) {
-    const health::ConditionKey key{kind, std::string(name_of(condition.stage)),
-                                   member_name(condition.subject), member_name(condition.other)};
-    journal.event({.by = member_name(id()),
-                   .what = stands ? "condition" : "condition-ended",
-                   .reason = health::to_string(condition),
-                   .condition = key});
-  }
-  if (stands) surroundings_.noted(number_, "condition");
-}
-
-void Node::trace(const raft::TraceEvent& event) {
-  Journal& journal = *surroundings_.journal;
-  journal.mix({5, number_, static_cast<std::uint64_t>(event.kind), event.term.value,
-               event.index.value, event.peer.value});
-  journal.count(raft::name_of(event.kind));
-  process_->status_changed |=
-      event.kind != raft::TraceKind::kCommitted && event.kind != raft::TraceKind::kMessageRefused;
-  surroundings_.noted(number_, raft::name_of(event.kind));
-  if (event.kind == raft::TraceKind::kSnapshotInstalled) process_->installed = event.index;
-  if (journal.wants_lines()) {
-    journal.line("n" + std::to_string(number_) + " " + raft::to_string(event));
-  }
-  if (journal.wants_events() && event.kind != raft::TraceKind::kCommitted) {
-    journal.event({.by = member_name(id()),
-                   .what = std::string(raft::name_of(event.kind)),
-                   .term = event.term.value,
-                   .peer = member_name(event.peer),
-                   .reason = event.detail});
-  }
-  Checks& checks = *surroundings_.checks;
-  checks.traced(place_, event);
-  if (event.kind == raft::TraceKind::kCommitted && event.index > checks.highest_commit()) {
-    checks.decided(place_, event.term, event.index, status().core.configuration);
-  }
 }
 
 std::optional<kv::StateSnapshot> Node::freeze() {

@@ -6,7 +6,6 @@
 namespace sim {
 namespace {
 
-constexpr std::uint64_t kStatusEveryMs = 100;
 constexpr Time kNativeTimeout = 5 * kSecond;
 /// One batch in so many finds the mailbox of the loop full.
 constexpr std::uint64_t kFullOneIn = 200;
@@ -104,12 +103,6 @@ void PipelineHost::tick() {
   std::erase_if(open_, [](const server::CallPtr& call) { return call->has_ended(); });
   if (std::ranges::any_of(open_, [now](const auto& call) { return call->deadline_ms <= now; }))
     journal().violation("node " + std::to_string(number()) + " keeps a call beyond its deadline");
-}
-
-void PipelineHost::publish(bool changed) {
-  if (!changed && now_ms() < next_publish_ms_) return;
-  next_publish_ms_ = now_ms() + kStatusEveryMs;
-  status_ = node_.status();
 }
 
 server::Header PipelineHost::header() const {

@@ -48,8 +48,7 @@ class PipelineHost final : public server::SchedulerPort,
 
   // The node calls these.
   void tick();
-  /// A turn of the loop has ended. `changed`: the status must show that at once.
-  void publish(bool changed);
+  void publish(server::ReplicaStatus status) { status_ = std::move(status); }
   void link_down(base::MemberId peer) { forwarder_.link_down(peer); }
 
   // For the Forwarder.
@@ -115,7 +114,6 @@ class PipelineHost final : public server::SchedulerPort,
   base::Random random_;
   const std::shared_ptr<const kv::Rights> rights_ = std::make_shared<kv::Rights>();
   server::ReplicaStatus status_ = node_.status();
-  std::uint64_t next_publish_ms_ = 0;
   Time to_loop_ = 0, from_loop_ = 0, from_disk_ = 0;
   std::map<std::size_t, server::CallerPtr> followers_;  // by their numbers
   server::CallerPtr native_ = std::make_shared<server::Caller>();

@@ -1,0 +1,138 @@
+// The ports of a node's MemberLoop: what the loop reads of the simulated machine, and where its
+// effects go.
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "kv/history_sampler.h"
+#include "sim/member/node.h"
+#include "sim/member/node_process.h"
+
+namespace sim {
+
+// ---- Readings ----
+
+server::Room Node::room() const {
+  return {.why_full = full_ ? "less room than the reserve" : ""};
+}
+
+server::RoundReadings Node::read_round() const {
+  return {};
+}
+
+server::OwnReading Node::read_self(const server::ReplicaStatus&, std::uint64_t) const {
+  server::OwnReading own;
+  own.times = process_->apply->times();
+  if (const Time sync = apply_behaviour_.state_sync; sync != 0) {
+    const Time age = (surroundings_.queue->now() - apply_behaviour_.state_syncs_from) % sync;
+    own.disk.pending.push_back(
+        {base::DiskCall::Kind::kSync, false, boot_us() - std::min(age, boot_us())});
+  }
+  return own;
+}
+
+// ---- Effects ----
+
+void Node::send(raft::Message message) {
+  // A running installation ends soon after a pull is sent. So a snapshot sometimes replaces the log
+  // while the member waits for entries that continue the old one.
+  constexpr Time kRoundTrip = 3 * kMillisecond;
+  if (std::holds_alternative<raft::Pull>(message.body)) {
+    surroundings_.journal->count(installs() ? "pull while a snapshot is installed" : "pull");
+    process_->apply->end_installation(kRoundTrip);
+  }
+  surroundings_.checks->sent(place_, message);
+  surroundings_.send(std::move(message));
+}
+
+void Node::finish(std::uint64_t request, server::RequestOutcome outcome) {
+  surroundings_.journal->mix({4, number_, request,
+                              static_cast<std::uint64_t>(outcome.status.code()),
+                              outcome.header.applied.value});
+  process_->finished.emplace_back(request, std::move(outcome));
+}
+
+void Node::condition_changed(const health::Condition& condition, bool stands) {
+  Journal& journal = *surroundings_.journal;
+  const std::string kind(health::name_of(condition.kind));
+  journal.mix(
+      {8, number_, static_cast<std::uint64_t>(condition.kind), condition.subject.value, stands});
+  journal.count((stands ? "condition " : "end of the condition ") + kind);
+  if (journal.wants_lines()) {
+    journal.line("n" + std::to_string(number_) + (stands ? " finds n" : " no longer finds n") +
+                 std::to_string(number_of(condition.subject)) + " " + health::to_string(condition));
+  }
+  if (journal.wants_events()) {
+    const health::ConditionKey key{kind, std::string(health::name_of(condition.stage)),
+                                   member_name(condition.subject), member_name(condition.other)};
+    journal.event({.by = member_name(id()),
+                   .what = stands ? "condition" : "condition-ended",
+                   .reason = health::to_string(condition),
+                   .condition = key});
+  }
+  if (stands) surroundings_.noted(number_, "condition");
+}
+
+void Node::trace(const raft::TraceEvent& event) {
+  Journal& journal = *surroundings_.journal;
+  journal.mix({5, number_, static_cast<std::uint64_t>(event.kind), event.term.value,
+               event.index.value, event.peer.value});
+  journal.count(raft::name_of(event.kind));
+  surroundings_.noted(number_, raft::name_of(event.kind));
+  if (event.kind == raft::TraceKind::kSnapshotInstalled) process_->installed = event.index;
+  if (journal.wants_lines()) {
+    journal.line("n" + std::to_string(number_) + " " + raft::to_string(event));
+  }
+  if (journal.wants_events() && event.kind != raft::TraceKind::kCommitted) {
+    journal.event({.by = member_name(id()),
+                   .what = std::string(raft::name_of(event.kind)),
+                   .term = event.term.value,
+                   .peer = member_name(event.peer),
+                   .reason = event.detail});
+  }
+  Checks& checks = *surroundings_.checks;
+  checks.traced(place_, event);
+  if (event.kind == raft::TraceKind::kCommitted && event.index > checks.highest_commit()) {
+    checks.decided(place_, event.term, event.index, status().core.configuration);
+  }
+}
+
+void Node::publish(server::LoopStatus status, bool) {
+  process_->conditions = std::move(status.observer.conditions);
+  process_->pipeline->publish(std::move(status.replica));
+}
+
+std::string Node::name_of(base::MemberId id) const {
+  return "n" + std::to_string(number_of(id));
+}
+
+void Node::discard_state(const std::string& reason) {
+  surroundings_.journal->violation("node " + std::to_string(number_) +
+                                   " discards a sound state: " + reason);
+}
+
+void Node::fenced(const std::string& reason) {
+  surroundings_.journal->count("member fenced by a newer generation");
+  surroundings_.journal->line("n" + std::to_string(number_) + " is fenced: " + reason);
+}
+
+void Node::refused(const raft::Message&, server::GenerationFence&) {
+  surroundings_.journal->count("message of another generation refused");
+}
+
+/// As the disk thread does it, a failure gives an empty sample.
+void Node::sample_history() {
+  process_->apply->freeze([this](kv::StateSnapshot frozen) {
+    kv::HistorySampler sampler(std::move(frozen));
+    base::Result<bool> more = true;
+    while (more.is_ok() && more.value()) more = sampler.advance();
+    take(more.is_ok() ? sampler.usage() : kv::HistoryUsage());
+  });
+}
+
+void Node::compacted_for_room(const std::string& reason, base::Term) {
+  surroundings_.journal->count("history compacted for room");
+  surroundings_.journal->line("n" + std::to_string(number_) + " has " + reason);
+}
+
+}  // namespace sim
