@@ -81,7 +81,6 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
         ports_.trace);
   CHECK(options_.tick_ms > 0);
   CHECK(position_.applied == recovered.applied, "the position is the one that was recovered with");
-  clock_.observe(position_.time);
   cluster_ = own_cluster_id(core_.status().configuration, position_.applied, options_.cluster);
 }
 
@@ -89,17 +88,7 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
 
 void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
                       std::optional<health::ClockVerdict> agreed) {
-  wall_ms_ = wall_ms;
-  agreed_ = agreed;
-  if (agreed && agreed->state != health::ClockState::kUnknown) {
-    const auto last = std::exchange(boot_time_ms_, now_ms() - boot_ms);
-    // The core would refuse the next timestamp, and give the entry the time of the last one.
-    if (last &&
-        static_cast<std::int64_t>(*boot_time_ms_ - *last) > std::int64_t{kClocksDifferMs} / 2) {
-      next_bound_ms_ = 0;
-      bound_stamps();
-    }
-  }
+  time_.set_clocks(boot_ms, wall_ms, agreed);
   if (!started_) {
     started_ = true;
     boot_ms_ = boot_ms;
@@ -116,14 +105,14 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   if (ticks > election_ticks_)
     leases_.end_none_for(std::min<std::uint64_t>(ticks * options_.tick_ms, cpu_wait_ms_));
   if (core_.summary().leader) led_ms_ += ticks * options_.tick_ms;
-  bound_stamps();
+  time_.bound_stamps();
   step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX)),
                   ports_.transport->take_lanes(), cpu_wait_ms_ / options_.tick_ms});
   resign_if_drained();
   try_held_changes();
-  fail_late_reads();
+  time_.fail_late_reads();
   if (is_fenced()) return;  // its data stay as they are
-  follow_clocks(boot_ms);
+  time_.follow_jumps(boot_ms);
   leases_.count();
   scrub_if_due();
   if (boot_ms >= next_cut_ms_) {
@@ -135,7 +124,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
 std::uint32_t Replica::idle_ms() const {
   const std::uint32_t idle_ms = core_.idle_ticks() * options_.tick_ms;
   const bool works = !later_writes_.empty() || !queued_writes_.empty() || draining_ ||
-                     wanted_time_ != base::HybridTime() || leases_.is_due_within(idle_ms);
+                     time_.is_wanted() || leases_.is_due_within(idle_ms);
   return works ? options_.tick_ms : idle_ms;
 }
 
@@ -145,7 +134,7 @@ void Replica::scrub_if_due() {
   if (options_.scrub_every_ms == 0 || failed_ || boot_ms_ < next_scrub_ms_) return;
   if (core_.summary().role != raft::Role::kLeader) return;
   next_scrub_ms_ = boot_ms_ + options_.scrub_every_ms;
-  queued_writes_.push_back({kOwnRequest, {}, storage::encode(kv::Scrub{})});
+  propose_own(kv::Scrub{}, /*goes_first=*/false);
 }
 
 /// Up to where to cut the log. Usually that is as far as every member has the entries. If the log
@@ -230,7 +219,7 @@ void Replica::dispatch(raft::Output output) {
   hand_to_apply(std::move(output.apply));
   if (output.install_snapshot || !may_apply_late()) apply_held();
   if (output.install_snapshot) ports_.snapshots->install(std::move(*output.install_snapshot));
-  want_time(output.wanted_time);
+  time_.want(output.wanted_time);
   take_proposal_outcomes(output.outcomes);
   take_read_outcomes(output.reads);
 }
@@ -262,7 +251,7 @@ void Replica::completed(const LogFailed& failed) {
 void Replica::fail_everything() {
   queued_writes_.clear();
   queued_reads_.clear();
-  waiting_times_.clear();
+  time_.stop_waiting();
   appended_.clear();
   waiting_reads_.clear();
   leases_.stop_waiting();
@@ -328,8 +317,8 @@ void Replica::completed(EntriesApplied applied) {
   if (position.term != position_.term) leases_.set_tenure(std::exchange(led_ms_, 0));
   position_ = std::move(position);
   leases_.follow_leadership();
-  clock_.observe(position_.time);
-  release_times();
+  time_.observe_position();
+  time_.release_reads();
   applied_entries_ += entries.size();
   const Term term = core_.summary().term;
   for (std::size_t i = 0; i < entries.size(); ++i) {
@@ -378,7 +367,7 @@ void Replica::end_install(StateReplaced replaced) {
         "a snapshot moves the state forward");
   handed_ = applied_from_ = index;
   position_ = std::move(replaced.position);
-  clock_.observe(position_.time);
+  time_.observe_position();
   while (!appended_.empty() && appended_.begin()->first <= index) {
     const Request request = appended_.begin()->second;
     appended_.erase(appended_.begin());
@@ -393,7 +382,7 @@ void Replica::end_install(StateReplaced replaced) {
       finish_members(request, core.configuration, core.term);
     }
   }
-  release_times();
+  time_.release_reads();
   start_waiting_reads();
 }
 
@@ -460,9 +449,7 @@ ReplicaStatus Replica::status() const {
   }
   if (is_fenced()) status.core.leader = {};  // so no call is forwarded
   status.full_reason = full_reason_;
-  // Without an agreed time, it may be this member's clock that is wrong.
-  if (is_time_ahead() && (!agreed_ || agreed_->state != health::ClockState::kUnknown))
-    status.time_ahead = describe_time_ahead();
+  status.time_ahead = time_.time_ahead();
   status.applied_entries = applied_entries_;
   status.proposals = proposals_;
   status.failed_proposals = failed_proposals_;

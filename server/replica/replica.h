@@ -11,9 +11,8 @@
 // | replica_history.cc | clients that know another history |
 // | replica_founding.cc | the founding of a cluster |
 // | replica_upgrade.cc | the cluster version |
-// | replica_times.cc | timestamps, and reads of a past time |
 //
-// Leases are in a class of their own (leader_leases.h).
+// Leases (leader_leases.h) and times (store_time.h) are in classes of their own.
 #pragma once
 
 #include <cstdint>
@@ -25,17 +24,16 @@
 #include <utility>
 #include <vector>
 
-#include "base/hlc.h"
 #include "base/ids.h"
 #include "health/agreed_time.h"
 #include "kv/state_machine.h"
 #include "raft/core.h"
 #include "server/replica/calling_stores.h"
-#include "server/replica/clock_jumps.h"
 #include "server/replica/leader_leases.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
 #include "server/replica/replay_point.h"
+#include "server/replica/store_time.h"
 
 namespace server {
 
@@ -123,7 +121,7 @@ base::Status why_no_stale_reads(const raft::CoreStatus& core);
 /// - each accepted request gets exactly one ClientPort::finish(), unless the process ends before;
 /// - a read goes to the apply thread only after all entries up to its read index;
 /// - a write succeeds only when the entry with its own term and index is applied.
-class Replica final : private LeaderLeases::Host {
+class Replica final : private LeaderLeases::Host, private StoreTime::Host {
  public:
   Replica(ReplicaOptions options, raft::Options core_options, raft::Recovered recovered,
           kv::Position position, ReplicaPorts ports);
@@ -288,9 +286,6 @@ class Replica final : private LeaderLeases::Host {
     std::uint64_t since_ms = 0;
     std::uint64_t commit_ms = 0;  // how long `proof` has taken to be committed, so far
   };
-  /// How far a timestamp may be ahead of this member's time. Members whose clocks are further off
-  /// do not lead.
-  static constexpr std::uint64_t kClocksDifferMs = health::AgreedTime::kMostOffUs / 1000;
   /// The request id of what the server asks for itself: entries (scrub, tick, lease expiry) and
   /// hand-overs of leadership. All of these share it, since nobody waits for their outcomes.
   static constexpr Request kOwnRequest = UINT64_MAX;
@@ -303,7 +298,7 @@ class Replica final : private LeaderLeases::Host {
 
   /// A read that only fetches the commit index. The core keeps the upper half of the ids.
   static constexpr Request kCommitRequest = kOwnRequest / 2;
-  void step(raft::Input input) { dispatch(core_.step(std::move(input))); }
+  void step(raft::Input input) override { dispatch(core_.step(std::move(input))); }
 
   // Requests (replica_requests.cc).
   void propose_first_rules();
@@ -390,24 +385,10 @@ class Replica final : private LeaderLeases::Host {
   std::string lacking(const Seen& seen, base::Index read_index) const;
   void answer_ahead_of_leader(Request request, base::Index read_index);
 
-  // Timestamps, and reads of a past time (replica_times.cc).
-  void merge_time(base::HybridTime time);
-  void want_time(base::HybridTime time);
-  std::uint64_t now_ms() const;
-  bool has_time() const;
-  bool is_time_ahead() const;
-  bool is_state_within(std::uint32_t age_ms) const;
-  std::string describe_time_ahead() const;
-  base::HybridTime stamp();
-  void bound_stamps();
-  bool holds_writes();
-  void follow_clocks(std::uint64_t boot_ms);
-  base::Status check_times(const kv::Transaction& transaction) const;
-  base::Status check_times(const std::string& write) const;
-  bool waits_for_time(Request request, Pending& pending);
-  void fail_late_reads();
-  void ask_for_an_entry();
-  void release_times();
+  // For time_.
+  bool has_failed() const override { return failed_; }
+  void propose_own(const kv::Command& command, bool goes_first) override;
+  void resume_read(Request request) override { start_read(request, pending_.at(request)); }
 
   const ReplicaOptions options_;
   const ReplicaPorts ports_;
@@ -417,20 +398,11 @@ class Replica final : private LeaderLeases::Host {
   const kv::ClusterVersion max_cluster_version_;
   const ReplayPoint last_write_;
   raft::Core core_;
-  /// Clients tell which time they have seen, and the clock moves beyond that. Followers refuse a
-  /// leader that is kClocksDifferMs ahead. But their bound is up to 100 ms old, so this leaves
-  /// room.
-  base::HybridClock clock_{kClocksDifferMs - 200};
   kv::Position position_;  // after the last batch that apply has reported
   base::ClusterId cluster_;
 
   std::uint64_t boot_ms_ = 0;  // boot-time clock, as far as the core has got ticks for it
-  std::uint64_t wall_ms_ = 0;
-  std::optional<health::ClockVerdict> agreed_;  // none: the wall clock is trusted as it is
-  /// When the boot-time clock was zero, by the last agreed time. None: there has been none yet.
-  std::optional<std::uint64_t> boot_time_ms_;
-  std::uint64_t next_bound_ms_ = 0;
-  bool started_ = false;  // advance() was called
+  bool started_ = false;       // advance() was called
   std::uint64_t next_cut_ms_ = 0;
   std::uint64_t next_scrub_ms_ = 0;
   bool proposed_rules_ = false;  // ReplicaOptions::first_retention, in this opening
@@ -441,26 +413,18 @@ class Replica final : private LeaderLeases::Host {
   std::size_t pending_bytes_ = 0;
   std::vector<raft::Proposal> queued_writes_;
   std::vector<Request> queued_reads_;
-  std::optional<Request> early_request_;  // for which the apply thread has kEarlyRequest
-  std::multimap<base::HybridTime, std::pair<Request, std::uint64_t>>
-      waiting_times_;  // reads of a past time, by that time, and since when each waits
-  /// The latest time that followers' reads wait for; zero: they wait for none. Used by a leader.
-  base::HybridTime wanted_time_;
-  std::uint64_t wanted_until_ms_ = 0;  // then it is forgotten, unless a follower asks again
-  std::uint64_t next_time_tick_ms_ = 0;
-  ClockJumps jumps_;
-  std::uint64_t next_jump_entry_ms_ = 0;
+  std::optional<Request> early_request_;     // for which the apply thread has kEarlyRequest
   std::map<base::Index, Request> appended_;  // by the index of their entry: stage kAppended
   std::multimap<base::Index, Request> waiting_reads_;  // by their read index: stage kWaiting
   std::vector<HeldChange> held_changes_;
   std::vector<Request> founders_;        // the requests to found a cluster; their stage is kQueued
   std::uint64_t founding_until_ms_ = 0;  // for the voters' answers
   CallingStores calling_stores_;
-  std::uint64_t hold_until_ms_ = 0;  // see holds_writes()
-  std::vector<Request> changing_;    // stage kChanging
-  std::vector<Request> moving_;      // stage kMoving
+  std::vector<Request> changing_;  // stage kChanging
+  std::vector<Request> moving_;    // stage kMoving
 
   LeaderLeases leases_{*this, core_, position_, boot_ms_, options_.tick_ms};
+  StoreTime time_{*this, core_, position_, boot_ms_, 2 * proof_ms_};
   /// For how long a leader was known since the first entry of the newest term was applied.
   std::uint64_t led_ms_ = 0;
 

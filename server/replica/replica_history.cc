@@ -49,7 +49,7 @@ Replica::Known Replica::knows(const Seen& seen) const {
 /// missing here.
 bool Replica::check_history(Request request, const Seen& seen, bool anywhere) {
   if (!seen.applied || is_fenced()) return true;  // admit() then has the better refusal
-  merge_time(seen.time);
+  time_.merge(seen.time);
   const std::string why = contradiction(seen);
   if (!why.empty()) {
     refuse(request, {Code::kOtherHistory, why});

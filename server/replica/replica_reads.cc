@@ -45,8 +45,11 @@ void Replica::start_read(Request request, Pending& pending) {
     const base::Status why = why_state_is_hidden(core_.status());
     return fail(request, why.code(), why.detail(), core_.summary().leader);
   }
-  if (waits_for_time(request, pending)) return;
-  pending.stage = Stage::kInApply;
+  const base::Result<bool> waits = time_.holds_read(request, pending.transaction);
+  if (!waits.is_ok())
+    return fail(request, waits.status().code(), waits.status().detail(), core_.summary().leader);
+  pending.stage = waits.value() ? Stage::kWaiting : Stage::kInApply;
+  if (waits.value()) return;
   if (!pending.early_index) return ports_.apply->read(request, std::move(pending.transaction));
   if (pending.early_result) answer_read(request, std::move(*pending.early_result));
 }

@@ -74,7 +74,7 @@ void Replica::write(Request request, std::string payload, bool stores_nothing,
   if (!full.empty() && !stores_nothing && core_.summary().role == raft::Role::kLeader) {
     return refuse(request, {Code::kDiskFull, full});
   }
-  if (Status status = check_times(payload); !status.is_ok())
+  if (Status status = time_.check(payload); !status.is_ok())
     return refuse(request, std::move(status));
   Pending* pending = take_in(request, Kind::kWrite, payload.size());
   if (pending == nullptr) return;
@@ -127,7 +127,7 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
     return read_linearizable(request, std::move(transaction), seen);
   // The newest entry is too old. Either this member is behind, or nobody has written since. Only a
   // linearizable read can tell.
-  if (max_staleness_ms != 0 && !is_state_within(max_staleness_ms))
+  if (max_staleness_ms != 0 && !time_.is_state_within(max_staleness_ms))
     return read_linearizable(request, std::move(transaction), seen);
   Pending* pending = take_in(request, Kind::kRead, kv::size_bytes(transaction));
   if (pending == nullptr) return;
@@ -277,21 +277,26 @@ void Replica::propose_in_session(base::SessionId session, const kv::Transaction&
   }
 }
 
+void Replica::propose_own(const kv::Command& command, bool goes_first) {
+  queued_writes_.insert(goes_first ? queued_writes_.begin() : queued_writes_.end(),
+                        {kOwnRequest, {}, storage::encode(command)});
+}
+
 void Replica::pump() {
   if (!founders_.empty()) follow_founding();
   propose_first_rules();
   if (founding_) upgrade_new_cluster();
   leases_.follow_checkpoints();
   follow_watches();
-  if (!waiting_times_.empty() || wanted_time_ != base::HybridTime()) ask_for_an_entry();
+  time_.ask_for_an_entry();
   if (!queued_writes_.empty() || boot_ms_ >= later_writes_due_ms_) {
     for (std::string& payload : std::exchange(later_writes_, {}))
       queued_writes_.push_back({kOwnRequest, {}, std::move(payload)});
   }
-  if (!holds_writes() && !queued_writes_.empty()) {
+  if (!time_.holds_writes() && !queued_writes_.empty()) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {
-      proposal.stamp = stamp();
+      proposal.stamp = time_.stamp();
       if (proposal.id == kOwnRequest || proposal.id == kCheckpointRequest) continue;
       pending_.at(proposal.id).stage = Stage::kInCore;
     }
