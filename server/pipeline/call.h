@@ -111,6 +111,8 @@ struct Call {
            !is<HashRequest>() && (change == nullptr || change->kind != MemberChange::Kind::kList);
   }
   bool may_be_applied() const { return has_effect() && attempts.is_in_doubt(); }
+  /// Requires: the table in call.cc allows it.
+  void move_to(Stage next);
   bool has_ended() const { return stage == Stage::kEnded; }
 };
 using CallPtr = std::shared_ptr<Call>;

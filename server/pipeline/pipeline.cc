@@ -133,7 +133,7 @@ void Pipeline::dispatch(const CallPtr& call) {
   // The flag is raised before the write is sent, so that both syncs run at the same time.
   if (has_session && leader) ack_flag_.raise(clock_ms());
   if (has_session && !sessions_.number(call)) {
-    call->stage = Stage::kSession;
+    call->move_to(Stage::kSession);
   } else if (forwards) {
     note_sent(call, Stage::kLeader);
     ports_.leader.send(call, leader);
@@ -167,7 +167,7 @@ Turns& Pipeline::turns_of(const Call& call) {
 
 bool Pipeline::has_turn(const CallPtr& call) {
   if (call->work_us == 0 || call->has_turn || !options_.turns) return true;
-  call->stage = Stage::kTurn;
+  call->move_to(Stage::kTurn);
   if (!turns_of(*call).add(call->id, call->work_us, call->size_bytes,
                            call->caller->connection.get())) {
     refuse(call, "too much is queued at this member");
@@ -199,7 +199,7 @@ void Pipeline::resume(const std::vector<CallPtr>& calls) {
 }
 
 void Pipeline::note_sent(const CallPtr& call, Stage stage) {
-  call->stage = stage;
+  call->move_to(stage);
   call->attempt = ++last_id_;
   sent_.emplace(call->attempt, Sent{call, clock_ms(), stage == Stage::kLeader});
 }

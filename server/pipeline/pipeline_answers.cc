@@ -45,12 +45,12 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     if (answer.status.is_ok()) call->attempt = attempt;
     // The leader may never get the call, and then cannot audit it.
     if (answer.status.is_ok() && !call->has_ended() && call->repetition == nullptr)
-      call->stage = Stage::kLoop;
+      call->move_to(Stage::kLoop);
     if (call->repetition != nullptr) wake_at(*call, clock_ms());
   }
   if (call->attempt != attempt) {
     if (!overtakes(found.mapped(), answer)) return;
-    call->stage = Stage::kLoop;
+    call->move_to(Stage::kLoop);
   }
   call->attempt = 0;
   call->wake_ms = UINT64_MAX;
@@ -134,7 +134,7 @@ bool Pipeline::shows_old_state(const CallPtr& call, const Answer& answer) {
 
 void Pipeline::finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished) {
   if (call->done == nullptr) return end(call, std::move(answer));
-  call->stage = Stage::kReader;
+  call->move_to(Stage::kReader);
   // Only reads of ranges have waited for a turn. But many large values make a long read, too.
   if (!call->reads_range && reader_.waiting() >= kMaxLongReads)
     return fail(call, {Code::kOverloaded, "too many long reads are in progress"});
@@ -207,7 +207,7 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   if ((code == Code::kOverloaded || code == Code::kTimeoutBeforeSend) && is_late(*call))
     return false;
   if (call->done == nullptr || call->local || (outwaited && !call->may_be_applied())) return false;
-  call->stage = Stage::kRetry;
+  call->move_to(Stage::kRetry);
   wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),
                                    code == Code::kOverloaded ? kMaxOverloadPauseMs : kMaxPauseMs));
   return true;
@@ -341,7 +341,7 @@ void Pipeline::end(const CallPtr& call, Answer&& answer) {
   counters_.answers[call->body.index()][static_cast<std::size_t>(code)] += !call->own;
   counters_.failed_logins +=
       call->is<LogInRequest>() && code == Code::kUnauthenticated && call->stage != Stage::kLeader;
-  call->stage = Stage::kEnded;
+  call->move_to(Stage::kEnded);
   // A write that was sent keeps its turn until it is applied. Otherwise a client with short
   // deadlines could fill the log with minutes of work.
   if (call->attempt == 0 || call->is<ReadRequest>()) end_turn(*call);

@@ -70,7 +70,7 @@ bool Pipeline::is_allowed(const CallPtr& call) {
   const Needs needs = needs_of(*call);
   const bool doubts = needs == Needs::kAdministration || (needs == Needs::kUser && may_be_lost);
   if (!doubts && check(*ports_.status.rights(), *call).is_ok()) return true;
-  call->stage = Stage::kRights;
+  call->move_to(Stage::kRights);
   with_fresh_rights([this, call](const Status& told) {
     if (call->has_ended()) return;
     Status status = told.is_ok() ? check(*ports_.status.rights(), *call) : told;
@@ -104,7 +104,7 @@ void Pipeline::ask_for_fresh_rights() {
 // ---- Passwords and tokens ----
 
 void Pipeline::use_password(const CallPtr& call, base::MemberId leader) {
-  call->stage = Stage::kPassword;
+  call->move_to(Stage::kPassword);
   if (const auto* login = std::get_if<LogInRequest>(&call->body)) {
     if (leader != options_.self)
       return fail(call, {leader ? Code::kNotLeader : Code::kNoLeader, ""});

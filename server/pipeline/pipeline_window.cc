@@ -41,7 +41,7 @@ bool Pipeline::has_room(const CallPtr& call) {
   } else if (is_modest || is_spared(*call)) {
     take_room(*call, Call::Room::kPassed);
   } else {
-    call->stage = Stage::kWindow;
+    call->move_to(Stage::kWindow);
     return_turn(*call);  // revokes and locks need one. It gets another once it has room.
     if (!(call->is_small ? small_writes_ : large_writes_).add(call->id, bytes, bytes, &connection))
       refuse(call, "too much is queued at this member");
