@@ -13,7 +13,7 @@ using Sign = Entry::Kind;
 
 /// Right after a healing, another number of clients belongs to the story of that failure.
 constexpr std::uint64_t kAfterHealingMs = 3000;
-/// A member that asks again is refused only if no election follows within this time.
+/// A member that asks again is refused only if it is no candidate within this time.
 constexpr std::uint64_t kRefusedMs = 500;
 /// Clients write all the time, so a longer pause has a reason.
 constexpr std::uint64_t kLongPauseMs = 240;
@@ -24,7 +24,8 @@ bool is_same(const lab::Standing& a, const lab::Standing& b) {
 
 bool is_told(const JournalEvent& event) {
   return event.what == base::event::kStalled || event.what == base::event::kHandedOver ||
-         event.what == base::event::kSteppedDown || event.what == base::event::kBecamePreCandidate;
+         event.what == base::event::kSteppedDown || event.what == base::event::kBecamePreCandidate ||
+         event.what == base::event::kBecameCandidate;
 }
 
 }  // namespace
@@ -259,6 +260,8 @@ void Story::tell_event(const JournalEvent& event) {
     if (who == leader_ && event.term >= leader_term_) leader_.clear();
     if (told_.contains("stalled " + who)) return;
     tell({event.at_ms, Sign::kStep, who + " stops leading", in_quotes(event.reason), event.what});
+  } else if (event.what == base::event::kBecameCandidate) {
+    if (asked_ && asked_->by == who) agreed_ms_ = event.at_ms;
   } else if (has_begun_ && event.at_ms >= fresh_ms_) {
     tell_asking(event);
   }
@@ -274,7 +277,7 @@ void Story::tell_asking(const JournalEvent& event) {
   }
   if (asked_->by != event.by) return;
   at(event.at_ms + kRefusedMs * time_scale_, [this, event, first_ms = asked_->at_ms] {
-    if (!asked_ || asked_->at_ms != first_ms) return;
+    if (!asked_ || asked_->at_ms != first_ms || agreed_ms_ >= event.at_ms) return;
     tell_once("refused",
               {event.at_ms, Sign::kStep, "Too few members agree, so " + event.by + " cannot lead"});
   });

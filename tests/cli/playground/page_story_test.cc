@@ -98,6 +98,16 @@ TEST_F(PageStory, AMemberIsRefusedOnlyIfNoElectionFollowsAtOnce) {
   EXPECT_EQ(texts[2], "Too few members agree, so n4 cannot lead");
 }
 
+TEST_F(PageStory, ACandidateWhoseVotesAreSlowIsNotRefused) {
+  order(1000, "kill n1");
+  for (const std::uint64_t at_ms : {1010, 1300}) asks(at_ms, "n2");
+  events_.push_back({"n2", 1302, "became-candidate"});
+  leads(4300, "n2", 2);
+  const Texts texts = tell();
+  ASSERT_EQ(texts.size(), 3u);
+  EXPECT_EQ(texts[2], "n2 leads now");
+}
+
 /// A page that is open reads the story in small steps, and one that is opened late all at once.
 TEST_F(PageStory, ItDoesNotMatterHowOftenTheStoryIsRead) {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
