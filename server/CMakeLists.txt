@@ -3,7 +3,7 @@ find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-foreach(wing process replica detector loop status threads pipeline door offline)
+foreach(wing process replica detector loop status threads pipeline watch door offline)
   add_subdirectory(${wing})
 endforeach()
 

@@ -14,7 +14,7 @@
 #include "server/door/answer_backlog.h"
 #include "server/door/pipeline_host.h"
 #include "server/door/snapshot_exports.h"
-#include "server/door/watch_hub.h"
+#include "server/watch/watch_hub.h"
 
 namespace server {
 

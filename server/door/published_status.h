@@ -7,25 +7,16 @@
 #include "server/door/standing.h"
 #include "server/pipeline/answer.h"
 #include "server/pipeline/caller.h"
+#include "server/status/answer_basics.h"
 #include "server/status/shared.h"
 
 namespace server {
 
 class OutageSurvey;
 
-/// The header for answers that are given without asking the loop.
-Header header_of(const Shared& shared);
-/// The same, for a state that stands at `position`.
-Header header_of(const Shared& shared, const kv::Position& position);
 /// With the addresses of the flags where the configuration has none.
 std::vector<schema::Member> members_of(const raft::Configuration& configuration,
                                        const Shared& shared);
-
-/// As StatusPort::check_certificate().
-base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown);
-/// The same by this revocation list.
-base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown,
-                               const std::string& text);
 
 class PublishedStatus final : public StatusPort {
  public:

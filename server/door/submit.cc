@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "kv/size.h"
+#include "net/open_call.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
 #include "schema/status_codec.h"
-#include "server/door/open_call.h"
 #include "server/door/wire.h"
 
 namespace server {
@@ -15,8 +15,8 @@ namespace {
 
 using base::Code;
 using base::Status;
-using SubmitCall = OpenCall<schema::Holdfast::SubmitParams, schema::Holdfast::SubmitResults>;
-using LeasesCall = OpenCall<schema::Holdfast::LeasesParams, schema::Holdfast::LeasesResults>;
+using SubmitCall = net::OpenCall<schema::Holdfast::SubmitParams, schema::Holdfast::SubmitResults>;
+using LeasesCall = net::OpenCall<schema::Holdfast::LeasesParams, schema::Holdfast::LeasesResults>;
 
 constexpr std::uint32_t kSubmitTimeoutMs = 5000, kLeasesTimeoutMs = 1000;
 

@@ -1,4 +1,4 @@
-#include "server/door/recent_history.h"
+#include "server/watch/recent_history.h"
 
 #include <gtest/gtest.h>
 

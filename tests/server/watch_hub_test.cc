@@ -1,6 +1,6 @@
 // Watches that share a stream, where some need old changes and others keep up. The test plays the
 // apply thread, and answers each question of the hub when it wants to.
-#include "server/door/watch_hub.h"
+#include "server/watch/watch_hub.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

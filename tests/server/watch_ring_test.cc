@@ -1,4 +1,4 @@
-#include "server/door/watch_ring.h"
+#include "server/watch/watch_ring.h"
 
 #include <gtest/gtest.h>
 

@@ -48,7 +48,7 @@ TEST(Tree, IncludesFollowTheLayers) {
 // One more source that needs such a header makes a unity build compile its whole library with it.
 TEST(Tree, CostlyHeadersReachFewSources) {
   expect_none(check_reach(tree(), "schema/client.capnp.h",
-                          {"schema/members_codec.", "client/", "server/door/",
+                          {"schema/members_codec.", "client/", "server/door/", "server/watch/",
                            "etcd/admin/snapshot_call.cc", "tests/"}));
   expect_none(
       check_reach(tree(), "asio",

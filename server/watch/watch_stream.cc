@@ -1,10 +1,10 @@
-#include "server/door/watch_stream.h"
+#include "server/watch/watch_stream.h"
 
 #include "base/clock.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
 #include "schema/status_codec.h"
-#include "server/door/wire.h"
+#include "server/status/answer_basics.h"
 
 namespace server {
 
@@ -25,14 +25,13 @@ void WatchHub::Push::tell_last(WatchHub& hub, const std::vector<Batch>& batches)
 }
 
 base::Status WatchHub::Push::overdue(std::uint64_t now_ms) const {
-  if (!busy || now_ms < told_ms + kStallMs) return base::Status::ok();
+  if (state != State::kSending || now_ms < told_ms + kStallMs) return base::Status::ok();
   return {base::Code::kLagging,
           "what was sent was not taken for " + std::to_string(kStallMs / 1000) + " s"};
 }
 
 void WatchHub::Poll::tell(WatchHub& hub, const std::vector<Batch>& batches) {
-  if (busy) return;
-  busy = true;  // a call has one answer
+  if (std::exchange(state, State::kSending) == State::kSending) return;
   Batch mark;
   if (batches.empty()) {
     CHECK(!watches.empty(), "only a watch that has begun knows that nothing has changed");

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/door/watch_hub.h"
+#include "server/watch/watch_hub.h"
 
 namespace server {
 
@@ -56,7 +56,7 @@ class WatchHub::Stream {
  public:
   explicit Stream(std::uint64_t its_number) : number(its_number) {}
   virtual ~Stream() noexcept(false) = default;
-  /// Sends the batches. The stream is busy until the client has taken them. Requires: !busy.
+  /// Sends the batches. Its state is kSending until the client has taken them.
   virtual void tell(WatchHub& hub, const std::vector<Batch>& batches) = 0;
   /// Sends the batches that end the stream. They do not wait for an earlier batch, because the
   /// client may not be taking it.
@@ -75,6 +75,11 @@ class WatchHub::Stream {
   virtual bool has_room(bool /*for_little*/) const { return true; }
   /// Whether a watch that was added is still to begin.
   virtual bool wants(std::uint64_t) const { return true; }
+  bool is_ready() const { return state == State::kReady; }
+  /// A Poll may have been answered meanwhile.
+  void end_reading() {
+    if (state == State::kReading) state = State::kReady;
+  }
 
   const std::uint64_t number;
   kv::Author author{};
@@ -93,12 +98,21 @@ class WatchHub::Stream {
   std::map<std::uint64_t, Fragmented> fragmented;  // by watch; all of them are awake
   std::uint64_t next_fed = 0, next_marked = 0;  // the watches that the last batch had no room for
   kv::Revision floor;                           // no watch that is awake has a lower `through`
-  bool busy = false;                            // the client has a batch to take
-  bool catching = false;                        // a part of the history is being read for it
-  bool deferred = false;                        // it is in WatchHub::deferred_
-  bool feed_planned = false;                    // for a later turn of the loop
-  bool lacks_previous = false;  // a watch needs previous values that a part of the history lacked
-  bool owes_history = false;    // the next turn is that of the watches that need older changes
+  /// A stream is fed only while it is ready.
+  enum class State : std::uint8_t {
+    kReady,
+    kSending,  // the client has a batch to take. A Poll stays so: its call has one answer.
+    kReading,  // a part of the history is being read for it, or it waits for its turn at that
+  };
+  State state = State::kReady;
+  /// Whose turn is next: that of the watches that keep up, or of those that need older changes.
+  enum class Turn : std::uint8_t { kRing, kHistory };
+  Turn turn = Turn::kRing;
+  /// Where its next part of the history may come from. It needs a read of its own once a part that
+  /// was read for others has lacked previous values.
+  enum class Source : std::uint8_t { kAnyRead, kOwnRead };
+  Source source = Source::kAnyRead;
+  bool is_deferred = false;     // it is in WatchHub::deferred_
   std::uint64_t told_ms = 0;    // when it was last sent anything
   std::uint64_t marked_ms = 0;  // when it was last sent a mark
 };

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "kv/size.h"
-#include "server/door/watch_stream.h"
+#include "server/watch/watch_stream.h"
 
 namespace server {
 
@@ -159,7 +159,7 @@ WatchHub::Batch WatchHub::collect(Stream& stream, std::uint64_t id, Watch& watch
       batch.changes.pop_back();
     through = Revision(stop.value - 1);
     if (!is_too_large) {
-      stream.lacks_previous = true;
+      stream.source = Stream::Source::kOwnRead;
     } else if (watch.fragments && !stream.polls()) {
       stream.fragmented.try_emplace(id);
     } else {
@@ -177,9 +177,9 @@ WatchHub::Batch WatchHub::collect(Stream& stream, std::uint64_t id, Watch& watch
 /// that keep up, and those that need older changes than the ring has, take turns. So none waits
 /// until a long history was read, or until nobody writes any more.
 void WatchHub::feed(const StreamPtr& stream) {
-  if (stream->busy || stream->catching || !ring_runs_ || end_forbidden(stream)) return;
+  if (!stream->is_ready() || !ring_runs_ || end_forbidden(stream)) return;
   if (must_wait(*stream)) {
-    if (!std::exchange(stream->deferred, true)) deferred_.push_back(stream);
+    if (!std::exchange(stream->is_deferred, true)) deferred_.push_back(stream);
     return wants_tick_();
   }
   if (!stream->polls() && stream->wants_mark(base::boot_ms())) return mark(stream);
@@ -191,7 +191,8 @@ void WatchHub::feed(const StreamPtr& stream) {
   }
   std::optional<Revision> oldest;  // from where the history must be read; unset: the ring suffices
   if (stream->floor < ring_.after()) oldest = stream->floor;
-  if (oldest && std::exchange(stream->owes_history, false)) return catch_up(stream, *oldest);
+  if (oldest && std::exchange(stream->turn, Stream::Turn::kRing) == Stream::Turn::kHistory)
+    return catch_up(stream, *oldest);
   std::vector<Batch> batches;
   std::size_t room_bytes = kBatchBytes;
   std::set<std::uint64_t>& awake = stream->awake;
@@ -211,7 +212,7 @@ void WatchHub::feed(const StreamPtr& stream) {
   }
   // An empty batch lets the loop serve others before the search goes on.
   const bool sends = !batches.empty() || (room_bytes == 0 && !stream->polls());
-  stream->owes_history = oldest.has_value() && sends;
+  stream->turn = oldest && sends ? Stream::Turn::kHistory : Stream::Turn::kRing;
   if (sends) return send(stream, batches);
   if (!stream->fragmented.empty()) return pull_fragment(stream);
   if (oldest) catch_up(stream, *oldest);
@@ -243,7 +244,7 @@ void WatchHub::feed_deferred() {
   for (std::size_t left = deferred_.size(); left > 0 && sent_us_ < kSendUs; --left) {
     const StreamPtr stream = std::move(deferred_.front());
     deferred_.pop_front();
-    stream->deferred = false;
+    stream->is_deferred = false;
     if (streams_.contains(stream->number)) feed(stream);
   }
 }
@@ -251,9 +252,9 @@ void WatchHub::feed_deferred() {
 /// Reads the next part of the history, for the watches of this stream that need older changes than
 /// the ring has.
 void WatchHub::catch_up(const StreamPtr& stream, Revision after) {
-  stream->catching = true;
+  stream->state = Stream::State::kReading;
   const std::shared_ptr<WatchRing> recent = recent_.find(after, base::boot_ms());
-  const bool reads = recent == nullptr || stream->lacks_previous;
+  const bool reads = recent == nullptr || stream->source == Stream::Source::kOwnRead;
   const bool has_turn = reads && catch_ups_ < kMaxCatchUps;
   ChangesPull asked{.after = after, .bytes = recent == nullptr ? kBatchBytes : kRereadBytes};
   for (const std::uint64_t id : stream->awake) {
@@ -267,7 +268,7 @@ void WatchHub::catch_up(const StreamPtr& stream, Revision after) {
                [this, stream, recent](const PulledChanges&) { feed_from(*recent, stream, {}); });
   if (!has_turn) return behind_.push_back(stream);
   ++catch_ups_;
-  stream->lacks_previous = false;
+  stream->source = Stream::Source::kAnyRead;
   asked.previous = !asked.ranges.empty();
   ask(std::move(asked),
       [this, stream, after](PulledChanges pulled) { caught_up(stream, after, std::move(pulled)); });
@@ -288,7 +289,7 @@ void WatchHub::caught_up(const StreamPtr& stream, Revision after, PulledChanges 
 /// Sends the watches what they need from a part of the history. If it was compacted, those that
 /// needed its beginning end. What the others need may still be there.
 void WatchHub::feed_from(WatchRing& part, const StreamPtr& stream, const Status& status) {
-  stream->catching = false;
+  stream->end_reading();
   if (!streams_.contains(stream->number) || end_forbidden(stream)) return;
   if (must_wait(*stream) || !stream->fragmented.empty()) return feed(stream);
   const Revision after = part.after();
@@ -316,7 +317,7 @@ void WatchHub::feed_from(WatchRing& part, const StreamPtr& stream, const Status&
 
 /// Reads the next fragment of a large revision. It takes turns with the other reads of the history.
 void WatchHub::pull_fragment(const StreamPtr& stream) {
-  stream->catching = true;
+  stream->state = Stream::State::kReading;
   for (const std::uint64_t id : stream->awake) stream->watches.at(id).pulls_previous = false;
   if (catch_ups_ >= kMaxCatchUps) return behind_.push_back(stream);
   ++catch_ups_;
@@ -330,7 +331,7 @@ void WatchHub::pull_fragment(const StreamPtr& stream) {
       [this, stream, watch_id = id](PulledChanges pulled) {
         --catch_ups_;
         for (const StreamPtr& each : std::exchange(behind_, {})) {
-          each->catching = false;
+          each->end_reading();
           if (streams_.contains(each->number)) feed(each);
         }
         fragment_pulled(stream, watch_id, std::move(pulled));
@@ -338,7 +339,7 @@ void WatchHub::pull_fragment(const StreamPtr& stream) {
 }
 
 void WatchHub::fragment_pulled(const StreamPtr& stream, std::uint64_t id, PulledChanges pulled) {
-  stream->catching = false;
+  stream->end_reading();
   if (!streams_.contains(stream->number) || end_forbidden(stream)) return;
   const auto at = stream->fragmented.find(id);
   if (at == stream->fragmented.end()) return feed(stream);  // the watch was cancelled
@@ -399,13 +400,13 @@ void WatchHub::send(const StreamPtr& stream, const std::vector<Batch>& batches) 
 /// The hub keeps the promise, not the stream: when the promise resolves, it sends the next batch or
 /// removes the stream.
 void WatchHub::await_taking(Stream& stream, kj::Promise<void> taken) {
-  stream.busy = true;
+  stream.state = Stream::State::kSending;
   stream.told_ms = base::boot_ms();
   auto go_on = [this, number = stream.number] {
     const auto at = streams_.find(number);
     if (at == streams_.end()) return;
     const StreamPtr again = at->second;
-    again->busy = false;
+    again->state = Stream::State::kReady;
     feed(again);
   };
   tasks_.add(

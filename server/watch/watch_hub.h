@@ -18,13 +18,13 @@
 #include <vector>
 
 #include "etcd/watch_feed.h"
+#include "net/open_call.h"
 #include "schema/client.capnp.h"
-#include "server/door/open_call.h"
-#include "server/door/recent_history.h"
-#include "server/door/watch_ring.h"
 #include "server/pipeline/caller.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
+#include "server/watch/recent_history.h"
+#include "server/watch/watch_ring.h"
 
 namespace server {
 
@@ -33,13 +33,12 @@ namespace server {
 ///   batch names the revision up to which the watch was told before, so that the client can see
 ///   that nothing is missing.
 /// - Each fragment is read from the history when it is due, so a slow client pins no large
-/// revision.
-///   The other watches of its stream wait for the last fragment.
+///   revision. The other watches of its stream wait for the last fragment.
 /// - A watch tells nothing that was written after its user has lost the right to read the range.
 /// - At most one batch of a stream is under way, of about kBatchBytes. Only the message that ends a
 ///   stream does not wait.
 /// - Few reads of the history are under way. The streams that wait get each part, too, and so do
-/// watches that resume soon after.
+///   watches that resume soon after.
 /// - The search for one batch is bounded, too. If it has found nothing by then, the batch is empty.
 /// - Where rights are checked, one user cannot take all streams, or all watches.
 /// - A member ends its watches, and says where each can be resumed, while clients must not read its
@@ -77,7 +76,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   using Doubts = std::function<bool(const kv::Author& author, bool from_now)>;
   using WatchContext =
       capnp::CallContext<schema::Holdfast::WatchParams, schema::Holdfast::WatchResults>;
-  using EventsCall = OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;
+  using EventsCall = net::OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;
 
   /// `pull` asks the apply thread for changes. The owner passes the answer to pulled().
   /// `wants_tick`: tick() is due soon, even if the hub was idle.
@@ -173,7 +172,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   std::uint64_t ring_begins_ = 0;  // how often start() has restarted ring_
   bool tail_asked_ = false;        // a pull of the changes after ring_ is under way
   std::uint64_t tail_asked_ms_ = 0;
-  std::uint32_t prompt_tails_ = kPromptTails;  // that are left
+  std::uint32_t prompt_tails_ = kPromptTails;  // how many reads still need not wait
   bool tail_was_paced_ = false;
   kv::Position position_;   // of the state, as the apply thread last said
   kv::Revision compacted_;  // the same
@@ -181,13 +180,14 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   /// What to do with the answer to each pull, by its id.
   std::unordered_map<std::uint64_t, std::function<void(PulledChanges)>> pulls_;
   std::map<std::uint64_t, StreamPtr> streams_;
-  std::set<std::uint64_t> timed_;   // the streams of the client port, which have deadlines
-  std::deque<StreamPtr> deferred_;  // those that wait for room or for their turn
-  std::uint64_t sent_us_ = 0;       // how long sending has taken since the last tick
-  std::size_t sent_bytes_ = 0;      // since then, at the client port
-  std::size_t catch_ups_ = 0;       // reads of the history that are under way
-  std::vector<StreamPtr> behind_;   // the streams that wait for their turn at that
-  RightsBoard::Copy rights_;        // at the last tick
+  std::set<std::uint64_t> timed_;    // the streams of the client port, which have deadlines
+  std::set<std::uint64_t> planned_;  // the streams that are fed in a later turn of the loop
+  std::deque<StreamPtr> deferred_;   // those that wait for room or for their turn
+  std::uint64_t sent_us_ = 0;        // how long sending has taken since the last tick
+  std::size_t sent_bytes_ = 0;       // since then, at the client port
+  std::size_t catch_ups_ = 0;        // reads of the history that are under way
+  std::vector<StreamPtr> behind_;    // the streams that wait for their turn at that
+  RightsBoard::Copy rights_;         // at the last tick
   /// What one user has. Each of its streams holds a reference to `streams`, and each of its watches
   /// one to `watches`. So the use counts tell how many there are.
   struct Share {

@@ -1,4 +1,4 @@
-#include "server/door/watch_hub.h"
+#include "server/watch/watch_hub.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "schema/codec.h"
 #include "schema/status_codec.h"
-#include "server/door/published_status.h"
-#include "server/door/watch_stream.h"
+#include "server/status/answer_basics.h"
+#include "server/watch/watch_stream.h"
 
 namespace server {
 
@@ -16,7 +16,7 @@ using base::Result;
 using base::Status;
 using kv::Revision;
 
-class WatchHub::Capability final : public Cancellable<schema::WatchStream> {
+class WatchHub::Capability final : public net::Cancellable<schema::WatchStream> {
  public:
   Capability(std::shared_ptr<WatchHub*> owner, std::uint64_t number)
       : owner_(std::move(owner)), number_(number) {}
@@ -53,7 +53,7 @@ class WatchHub::Capability final : public Cancellable<schema::WatchStream> {
   }
 
  private:
-  using AddCall = OpenCall<schema::WatchStream::AddParams, schema::WatchStream::AddResults>;
+  using AddCall = net::OpenCall<schema::WatchStream::AddParams, schema::WatchStream::AddResults>;
 
   /// Adds a watch to the stream. If the client cancels this call, the watch begins all the same. It
   /// ends with `cancel` or with the stream.
@@ -348,9 +348,9 @@ void WatchHub::start(const StreamPtr& stream, std::uint64_t id, Watch watch) {
 /// Thousands of watches may begin in one turn of the loop. feed() runs once for all of them.
 void WatchHub::plan_feed(const StreamPtr& stream) {
   if (stream->polls()) return feed(stream);
-  if (std::exchange(stream->feed_planned, true)) return;
+  if (!planned_.insert(stream->number).second) return;
   tasks_.add(kj::evalLater([this, stream] {
-    stream->feed_planned = false;
+    planned_.erase(stream->number);
     if (streams_.contains(stream->number)) feed(stream);
   }));
 }
@@ -398,8 +398,8 @@ void WatchHub::tick(std::uint64_t now_ms) {
     const Status status = admitted.is_ok() ? stream->overdue(now_ms) : admitted;
     if (!status.is_ok()) {
       end(stream, status);
-    } else if (!stream->busy && !stream->catching &&
-               (stream->rights == rights || !end_forbidden(stream)) && stream->wants_mark(now_ms)) {
+    } else if (stream->is_ready() && (stream->rights == rights || !end_forbidden(stream)) &&
+               stream->wants_mark(now_ms)) {
       mark(stream);
     }
   }

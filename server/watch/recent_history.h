@@ -6,7 +6,7 @@
 #include <map>
 #include <memory>
 
-#include "server/door/watch_ring.h"
+#include "server/watch/watch_ring.h"
 
 namespace server {
 

@@ -3,7 +3,7 @@
 #include <tuple>
 #include <utility>
 
-#include "server/door/watch_stream.h"
+#include "server/watch/watch_stream.h"
 
 namespace server {
 
@@ -18,7 +18,7 @@ class WatchHub::Local final : public Stream {
       : Stream(its_number), sink(&its_sink) {}
 
   void tell(WatchHub& hub, const std::vector<Batch>& batches) override {
-    busy = true;
+    state = State::kSending;
     hub.await_taking(*this, pass(hub, batches).then([] { return kj::evalLast([] {}); }));
   }
   void tell_last(WatchHub& hub, const std::vector<Batch>& batches) override {

@@ -1,0 +1,1 @@
+holdfast_library(server_watch DEPENDS holdfast_server_pipeline holdfast_server_threads holdfast_etcd)
