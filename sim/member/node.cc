@@ -116,7 +116,8 @@ void Node::start() {
   // The log goes back far enough to rebuild the state: everything is applied again.
   if (recovered->applied.next() >= recovered->first()) lost_state_ = false;
   make_process(std::move(log).value(), std::move(machine), std::move(recovered).value());
-  tick();
+  tick_door();
+  turn([] {});
 }
 
 void Node::replace_old_program() {
@@ -363,6 +364,12 @@ std::uint64_t Node::wall_ms() const {
 }
 
 void Node::set_clock_rate(std::int64_t gain_ppm) {
+  // The timer was set for the old rate.
+  if (running() && gain_ppm != clock_gain_ppm_) {
+    surroundings_.queue->after(0, [this, alive = process_->alive] {
+      if (*alive) wake_by_timer();
+    });
+  }
   clock_shown_then_ = local_now();
   clock_set_at_ = surroundings_.queue->now();
   clock_gain_ppm_ = gain_ppm;

@@ -254,7 +254,10 @@ class Node : private server::Transport,
   template <class Event>
   void take(Event event);
   void complete(server::Completion completion);
-  void tick();
+  /// Sets the timer for the next turn, by the clock of this node.
+  void sleep(std::uint32_t ms);
+  void wake_by_timer();
+  void tick_door();
   void end_later(Time delay, bool orderly);
   void end_process();
   /// Opens the state as the server does at its start, with the server's verdict on a failure.

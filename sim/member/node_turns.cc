@@ -39,7 +39,7 @@ server::RequestOutcome outcome_of(server::Answer&& answer, bool is_read) {
 // ---- Turns ----
 
 void Node::turn(const std::function<void()>& events) {
-  process_->member->turn({boot_us(), wall_ms(), room()}, events);
+  sleep(process_->member->turn({boot_us(), wall_ms(), room()}, events));
   const server::Replica& replica = process_->member->replica();
   process_->summary = replica.summary();
   process_->backlog.note(process_->summary.commit, process_->summary.applied, boot_us());
@@ -68,14 +68,37 @@ void Node::post(std::function<void()> work) {
   }
 }
 
-void Node::tick() {
+/// As net::Ticker, the timer is put off only for a good distance.
+void Node::sleep(std::uint32_t ms) {
+  constexpr Time kMinDistance = 15 * kMillisecond;
+  const Time span = ms * kMillisecond, latest = local_now() + span;
+  std::optional<Time>& wakes_at = process_->wakes_at;
+  if (!wakes_at || latest < *wakes_at || latest > *wakes_at + kMinDistance) {
+    wakes_at = latest;
+    const Time rate = static_cast<Time>(1'000'000 + clock_gain_ppm_);
+    surroundings_.queue->after((span * 1'000'000 + rate - 1) / rate,
+                               [this, alive = process_->alive, timer = ++process_->timers] {
+                                 if (*alive && timer == process_->timers) wake_by_timer();
+                               });
+  }
+  process_->member->sleeps(*wakes_at - std::min(*wakes_at, local_now()));
+}
+
+/// The end of a pause has a turn of its own.
+void Node::wake_by_timer() {
+  process_->wakes_at.reset();
+  if (paused_) return;
+  if (boot_us() > process_->member->now_us() + 4 * kTickMs * kMillisecond)
+    surroundings_.journal->count("sleep of several ticks");
+  turn([] {});
+}
+
+void Node::tick_door() {
   surroundings_.queue->after(kTickMs * kMillisecond, [this, alive = process_->alive] {
     if (!*alive) return;
-    if (!paused_) turn([] {});
     if (!paused_) process_->pipeline->tick();
-    tick();
+    tick_door();
   });
-  if (!paused_) turn([] {});
 }
 
 void Node::pause() {

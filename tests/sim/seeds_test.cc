@@ -143,6 +143,7 @@ constexpr const char* kToMeetOften[] = {"member replaced by one with a new id",
                                         "upgrade finalized",
                                         "recovered by one survivor",
                                         "restored from a snapshot file",
+                                        "sleep of several ticks",
                                         "start refused by a failing disk",
                                         "state set aside"};
 
