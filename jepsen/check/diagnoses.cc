@@ -97,6 +97,10 @@ Causes consequences_at(const DiagnosedRun& run, const InjectedFault& fault, cons
   if ((is_hit || fault.hits_leader) && hinders >= Hinders::kLog) all.insert("catching-up");
   if (hinders == Hinders::kMessages && may_lack_majority(run, said))
     all.insert({"no-quorum", "isolated"});
+  // A leader refuses puts, and says so of itself, if the members with room are no majority.
+  if (fault.kind == "fill-disk" && said.observer == said.member &&
+      2 * run.faults.size() >= run.members)
+    all.insert("full");
   if (fault.kind == "skew-clock" && run.faults.size() > 1) all.insert("no-agreed-time");
   return all;
 }

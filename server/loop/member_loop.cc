@@ -207,9 +207,4 @@ void MemberLoop::trace(const raft::TraceEvent& event) {
   ports_.replica.trace->trace(event);
 }
 
-void MemberLoop::condition_changed(const health::Condition& condition, bool stands) {
-  has_news_ = true;
-  ports_.member->condition_changed(condition, stands);
-}
-
 }  // namespace server

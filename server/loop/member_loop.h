@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -224,8 +225,9 @@ class MemberLoop final : private LogPort,
   bool drains_ = false;         // each turn publishes: the shutdown waits for what the status says
   std::uint64_t next_publish_ms_ = 0;
   std::uint64_t unready_since_ms_ = 0;  // see LoopStatus
-  /// Since when this leader refuses writes because others have no room; 0: it does not.
-  std::uint64_t full_for_others_since_ms_ = 0;
+  /// That this leader refuses writes because others have no room.
+  std::optional<health::Condition> full_for_others_;
+  bool own_full_stands_ = false;  // as the observer has last reported it
 
   std::uint64_t cpu_wait_us_ = 0;  // for how long the loop has waited for the CPU since it began
   std::uint64_t applied_ms_ = 0;   // when the apply thread last reported applied entries

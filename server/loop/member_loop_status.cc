@@ -60,16 +60,30 @@ void MemberLoop::refuse_stores_for_others(LoopStatus& status) {
   std::string why = why_others_are_full(status.replica.core.configuration, said, self_);
   replica_.refuse_stores_for_others(why);
   if (why.empty() || status.replica.core.role != raft::Role::kLeader) {
-    full_for_others_since_ms_ = 0;
+    const auto ended = std::exchange(full_for_others_, std::nullopt);
+    if (ended && !own_full_stands_) ports_.member->condition_changed(*ended, false);
     return;
   }
-  if (full_for_others_since_ms_ == 0) full_for_others_since_ms_ = now_ms();
   // Whoever asks this leader must hear that it refuses writes. The other members must not hear it
   // in a row: they would refuse writes because this one does, and this one because they do.
+  const bool begins = !full_for_others_;
   const health::Condition full{health::ConditionKind::kFull, self_, base::MemberId(),
-                               std::move(why), full_for_others_since_ms_};
+                               std::move(why), begins ? now_ms() : full_for_others_->since_ms};
+  full_for_others_ = full;
+  if (begins && !own_full_stands_) ports_.member->condition_changed(full, true);
   if (std::ranges::none_of(listed, [&](const auto& each) { return each.same_as(full); }))
     listed.insert(listed.begin(), full);
+}
+
+/// This member is `full` from the first of its two causes to the end of the last: its own volume,
+/// and those of the others.
+void MemberLoop::condition_changed(const health::Condition& condition, bool stands) {
+  has_news_ = true;
+  if (condition.kind == health::ConditionKind::kFull && condition.subject == self_) {
+    own_full_stands_ = stands;
+    if (full_for_others_) return;
+  }
+  ports_.member->condition_changed(condition, stands);
 }
 
 /// A member with a full disk still takes in what a leader sends, and so does one that fails to
