@@ -115,14 +115,19 @@ void MemberLoop::note_calling_stores() {
 
 // ---- Events ----
 
-void MemberLoop::take(raft::Message message) {
-  if (replica_.is_other_cluster(message.cluster)) return;  // the link to it says so
+Reception MemberLoop::take(raft::Message message) {
+  if (replica_.is_other_cluster(message.cluster)) return Reception::kOtherCluster;
   observer_.meter().received(message);
   const std::uint64_t free_bytes =
       free_after_apply(now_.room.free_bytes, replica_.summary().unapplied_bytes);
-  if (!intake_.takes(entry_bytes(message), free_bytes, now_.room.reserve_bytes, now_ms())) return;
-  if (!generation_.admits(message)) return ports_.member->refused(message, generation_);
+  if (!intake_.takes(entry_bytes(message), free_bytes, now_.room.reserve_bytes, now_ms()))
+    return Reception::kNoRoom;
+  if (!generation_.admits(message)) {
+    ports_.member->refused(message, generation_);
+    return Reception::kOtherGeneration;
+  }
   replica_.receive(std::move(message));
+  return Reception::kTaken;
 }
 
 void MemberLoop::take(const LinkUpEvent& link) {

@@ -112,6 +112,9 @@ struct ScrubbedEvent {
 /// The process is about to end: Replica::drain().
 struct DrainEvent {};
 
+/// Whether a message has reached the Replica, or why it was dropped.
+enum class Reception : std::uint8_t { kTaken, kOtherCluster, kNoRoom, kOtherGeneration };
+
 /// Invariants:
 /// - Each turn first tells the core what time it is. So a leader whose loop stood still for too
 ///   long steps down before it answers anything.
@@ -137,7 +140,7 @@ class MemberLoop final : private LogPort,
   bool is_turning() const { return is_turning_; }
 
   // Only within a turn.
-  void take(raft::Message message);
+  Reception take(raft::Message message);
   void take(const RowsEvent& event) { observer_.receive(event.from, event.rows, now_.now_us); }
   void take(const LinkUpEvent& link);
   void take(const raft::LinkDown& link) { replica_.link_down(link.peer); }

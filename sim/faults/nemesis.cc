@@ -139,6 +139,8 @@ void Nemesis::dispatch(Fault fault) {
       return answer_late();
     case Fault::kRivals:
       return set_rivals();
+    case Fault::kLittleRoom:
+      return fill_volumes();
     case Fault::kOrphan:
       return make_orphan();
     case Fault::kNewLeaders:
@@ -371,6 +373,16 @@ void Nemesis::hang_truncations() {
       }
       cluster_.heal(i);
     });
+  }
+}
+
+/// A follower then drops some entries, and a leader refuses puts: for its own lack of room, or if
+/// the members with room are no majority.
+void Nemesis::fill_volumes() {
+  for (std::size_t i = 0; i < cluster_.size(); ++i) {
+    if (random_.chance(2)) continue;
+    cluster_.node(i).set_free_bytes(random_.below(Node::kReserveBytes));
+    heal_later(kLong, [this, i] { cluster_.heal(i); });
   }
 }
 

@@ -46,6 +46,7 @@ class Nemesis {
   void partition();
   void isolate(std::size_t target);
   void hang_truncations();
+  void fill_volumes();
   void hunt_new_leaders(Time until, base::Term seen, base::Random random);
   void answer_late();
   void set_rivals();

@@ -207,7 +207,7 @@ void Cluster::heal(std::size_t number) {
   healed.disk().hangs_at_truncations = false;
   healed.disk().full = false;
   healed.set_clock_rate(0);
-  healed.set_full(false);
+  healed.set_free_bytes(UINT64_MAX);
   healed.fail_state_disk(false);
   healed.engine().delay = options_.apply_delay;
   healed.engine().request_cost = options_.request_cost;

@@ -211,8 +211,9 @@ class Node : private server::Transport,
   // Faults.
   void pause();
   void resume();
-  /// Whether the disk has less free space than the server's reserve.
-  void set_full(bool full) { full_ = full; }
+  /// With less free space than this, the volume counts as full.
+  static constexpr std::uint64_t kReserveBytes = 16 << 20;
+  void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }
   void set_clock_offset(std::int64_t offset_ms) {
     clock_offset_ms_ = offset_ms;
     kept_time_ = kept_time_ && offset_ms == 0;
@@ -325,7 +326,7 @@ class Node : private server::Transport,
   kv::ClusterVersion program_ = options_.upgrades ? options_.old_program : kv::kMaxClusterVersion;
   bool has_run_new_program_ = false;
   bool paused_ = false;
-  bool full_ = false;
+  std::uint64_t free_bytes_ = UINT64_MAX;
   base::Index last_configuration_index_;  // when the process last ended
   bool lost_state_ = false;
   bool left_behind_ = false;

@@ -13,7 +13,9 @@ namespace sim {
 // ---- Readings ----
 
 server::Room Node::room() const {
-  return {.why_full = full_ ? "less room than the reserve" : ""};
+  return {.free_bytes = free_bytes_,
+          .reserve_bytes = kReserveBytes,
+          .why_full = free_bytes_ < kReserveBytes ? "less room than the reserve" : ""};
 }
 
 server::RoundReadings Node::read_round() const {
@@ -49,6 +51,10 @@ void Node::finish(std::uint64_t request, server::RequestOutcome outcome) {
   surroundings_.journal->mix({4, number_, request,
                               static_cast<std::uint64_t>(outcome.status.code()),
                               outcome.header.applied.value});
+  if (outcome.status.code() == base::Code::kDiskFull &&
+      outcome.status.detail() != kNoRoomForAMoment)
+    surroundings_.journal->count(room().why_full.empty() ? "write refused for the room of others"
+                                                         : "write refused for the own room");
   process_->finished.emplace_back(request, std::move(outcome));
 }
 

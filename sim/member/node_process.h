@@ -17,6 +17,8 @@
 namespace sim {
 
 inline constexpr std::uint64_t kTickMs = 10;
+/// The reason of a spurious refusal (Options::spurious_refusals).
+inline constexpr char kNoRoomForAMoment[] = "no room for a moment";
 
 /// Everything that ends with the process.
 struct Node::Process {

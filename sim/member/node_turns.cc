@@ -125,10 +125,12 @@ void Node::receive(raft::Message message) {
   // The sender does not know yet that this node is another member now.
   if (message.to != id()) return surroundings_.journal->count("message to a member that is gone");
   post([this, message = std::move(message)]() mutable {
-    const server::MemberLoop& member = *process_->member;
-    if (!member.replica().is_other_cluster(message.cluster) && member.generation().admits(message))
-      surroundings_.checks->heard(place_, message);
-    turn([&] { process_->member->take(std::move(message)); });
+    turn([&] {
+      const server::Reception reception = process_->member->take(message);
+      if (reception == server::Reception::kTaken) surroundings_.checks->heard(place_, message);
+      if (reception == server::Reception::kNoRoom)
+        surroundings_.journal->count("entries dropped for lack of room");
+    });
   });
 }
 void Node::receive_rows(base::MemberId from, std::string rows) {
@@ -266,7 +268,7 @@ void Node::submit(server::ClientRequest request, Answer answer) {
     const auto* write = std::get_if<server::WriteRequest>(&request.body);
     if (options_.spurious_refusals && write != nullptr && !write->stores_nothing && leads() &&
         random_.chance(kFullOneIn))
-      return process_->member->refuse(request.id, {base::Code::kDiskFull, "no room for a moment"});
+      return process_->member->refuse(request.id, {base::Code::kDiskFull, kNoRoomForAMoment});
     process_->member->take(std::move(request));
   });
 }

@@ -136,7 +136,7 @@ void Steps::at_node(Node& node, std::string_view fault, std::uint64_t strength) 
   } else if (fault == "fail-log-sync") {
     node.disk().fails = true;
   } else if (fault == "fill-disk") {
-    node.set_full(true);
+    node.set_free_bytes(std::min<std::uint64_t>(strength, Node::kReserveBytes - 1));
   } else if (fault == "stall-loop") {
     node.pause();
   } else if (fault == "stall-apply") {

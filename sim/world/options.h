@@ -65,8 +65,9 @@ enum class Fault : std::uint8_t {
   kNewMember,    // a member is gone for good; another one, with a new id, takes its place
   kOrphan,       // a member was away for long, and its leader ends while it installs the snapshot
   kAimAtChange,  // the members change, and other faults follow right on the steps of that change
+  kLittleRoom,   // some volumes have less free space than the reserve, until healed
 };
-inline constexpr std::size_t kFaults = 37;
+inline constexpr std::size_t kFaults = 38;
 std::string_view name_of(Fault fault);
 
 /// How the cluster goes on after a run that ended well. The next generation begins with what the
