@@ -417,6 +417,20 @@ void Nemesis::inject_loss(Fault fault) {
 
 // ---- One member ----
 
+/// Unlike a hung apply thread, one that works costs no leader its place.
+void Nemesis::apply_long_entry(std::size_t target) {
+  Node& node = cluster_.node(target);
+  node.engine().hangs = node.engine().works_meanwhile = true;
+  const base::Term led = node.leads() ? node.summary().term : base::Term();
+  heal_later(kLong, [this, target, led, began = queue_.now()] {
+    Node& now = cluster_.node(target);
+    if (now.engine().hangs && now.leads() && now.summary().term == led &&
+        options_.raft.step_down_on_stall && queue_.now() > began + kSecond && options_.observers)
+      journal_.count("leader stays through a long entry");
+    cluster_.heal(target);
+  });
+}
+
 void Nemesis::inject_slowness(Fault fault, std::size_t target) {
   Node& node = cluster_.node(target);
   const auto heal = [this, target] { cluster_.heal(target); };
@@ -441,6 +455,8 @@ void Nemesis::inject_slowness(Fault fault, std::size_t target) {
     case Fault::kHangApply:
       node.engine().hangs = true;
       return heal_later(kLong, heal);
+    case Fault::kLongEntry:
+      return apply_long_entry(target);
     case Fault::kFullLog:
       node.disk().full = losses_.may_end(target);
       return heal_later(kLong, heal);

@@ -47,6 +47,7 @@ class Nemesis {
   void isolate(std::size_t target);
   void hang_truncations();
   void fill_volumes();
+  void apply_long_entry(std::size_t target);
   void hunt_new_leaders(Time until, base::Term seen, base::Random random);
   void answer_late();
   void set_rivals();

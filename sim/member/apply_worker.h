@@ -41,6 +41,7 @@ struct ApplyBehaviour {
       0;  // not 0: syncs of the state in the background take so long, one after the other
   Time state_syncs_from = 0;
   bool hangs = false;
+  bool works_meanwhile = false;  // it uses the CPU, as for a long entry
   bool watched = false;
 };
 

@@ -212,7 +212,7 @@ void Cluster::heal(std::size_t number) {
   healed.engine().delay = options_.apply_delay;
   healed.engine().request_cost = options_.request_cost;
   healed.engine().install_delay = options_.install_delay;
-  healed.engine().hangs = false;
+  healed.engine().hangs = healed.engine().works_meanwhile = false;
   healed.engine().state_sync = 0;
   healed.wake();
   healed.resume();

@@ -290,7 +290,7 @@ class Node : private server::Transport,
   std::vector<server::CallingStore> calling_stores() const override { return {}; }
 
   // MemberPort
-  void begin_round() override {}  // the simulated links need no care
+  void begin_round() override;
   void publish(server::LoopStatus status, bool is_news) override;
   void send_rows(base::MemberId to, const std::string& rows) override {
     surroundings_.send_rows(to, rows);

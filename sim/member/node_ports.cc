@@ -18,8 +18,19 @@ server::Room Node::room() const {
           .why_full = free_bytes_ < kReserveBytes ? "less room than the reserve" : ""};
 }
 
+void Node::begin_round() {
+  const std::uint64_t passed_us = boot_us() - std::exchange(process_->round_us, boot_us());
+  if (apply_behaviour_.works_meanwhile) process_->apply_used_us += passed_us;
+  if (options_.cpu_rivals > 5) surroundings_.journal->count("round on a busy machine");
+}
+
+/// The loop runs for a hundredth of the time.
 server::RoundReadings Node::read_round() const {
-  return {};
+  const std::uint64_t ran_ns = boot_us() * 10;
+  server::RoundReadings round;
+  round.apply = {.used_us = process_->apply_used_us};
+  round.scheduler = {boot_us() / 1000, ran_ns, ran_ns * options_.cpu_rivals};
+  return round;
 }
 
 server::OwnReading Node::read_self(const server::ReplicaStatus&, std::uint64_t) const {

@@ -36,8 +36,10 @@ struct Node::Process {
   std::vector<std::pair<std::uint64_t, server::RequestOutcome>> finished;  // in this turn
   std::uint64_t next_request = 1;
   std::optional<base::Index> installed;  // a snapshot that was installed in this turn
-  std::optional<Time> wakes_at;  // when the timer of the loop expires, by the clock of the node
-  std::uint64_t timers = 0;      // how often it was set; only the newest one counts
+  std::optional<Time> wakes_at;     // when the timer of the loop expires, by the clock of the node
+  std::uint64_t timers = 0;         // how often it was set; only the newest one counts
+  std::uint64_t round_us = 0;       // when the last round of health reports began
+  std::uint64_t apply_used_us = 0;  // processor time, of long entries only
   bool state_failed = false;
   raft::CoreSummary summary;  // as it was after the last turn; only a turn changes it
   bool ending = false;        // the process will end by itself soon

@@ -17,7 +17,7 @@ std::string_view name_of(Fault fault) {
       "roll-back",     "replace",        "new-leaders", "hang-truncations",
       "rivals",        "late-answers",   "lose-vote",   "lose-flushes",
       "spoil-state",   "fail-state",     "new-member",  "orphan",
-      "aim-at-change", "little-room"};
+      "aim-at-change", "little-room",    "long-entry"};
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
@@ -127,6 +127,8 @@ static void draw_deployment(std::uint64_t seed, Options& options) {
   options.claims = claims.chance(2) || claims.chance(3);  // two of three: few seeds lose a disk
   options.copies = true;
   if (watches.chance(3)) options.watched = watches.next();
+  if (base::Random cpu(seed ^ 0x726976616c73u); cpu.chance(4))
+    options.cpu_rivals = cpu.between(4, 7);
   base::Random volumes(seed ^ 0x766f6c756d6573u);
   if (volumes.chance(6)) options.late_volumes = volumes.between(200, 2000) * kMillisecond;
 }

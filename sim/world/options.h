@@ -66,8 +66,9 @@ enum class Fault : std::uint8_t {
   kOrphan,       // a member was away for long, and its leader ends while it installs the snapshot
   kAimAtChange,  // the members change, and other faults follow right on the steps of that change
   kLittleRoom,   // some volumes have less free space than the reserve, until healed
+  kLongEntry,    // applying waits until healed, but uses the CPU meanwhile
 };
-inline constexpr std::size_t kFaults = 38;
+inline constexpr std::size_t kFaults = 39;
 std::string_view name_of(Fault fault);
 
 /// How the cluster goes on after a run that ended well. The next generation begins with what the
@@ -178,6 +179,8 @@ struct Options {
   bool look_into_disks = true;
   /// Members observe each other's health as in the server, and a slow leader hands over.
   bool observers = true;
+  /// Each loop waits so many times as long for the CPU as it runs (server/loop/cpu_wait.h).
+  std::uint64_t cpu_rivals = 0;
   /// A node with a new directory claims its place, as with --auto-join. No operator replaces its
   /// old one, unless that still runs.
   bool claims = false;
