@@ -457,6 +457,9 @@ void Nemesis::inject_slowness(Fault fault, std::size_t target) {
       return heal_later(kLong, heal);
     case Fault::kLongEntry:
       return apply_long_entry(target);
+    case Fault::kWrongDigest:
+      if (node.running() && losses_.may_end(target)) node.spoil_next_scrub();
+      return;
     case Fault::kFullLog:
       node.disk().full = losses_.may_end(target);
       return heal_later(kLong, heal);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/replica/applied_entry.h"
+#include "storage/codec.h"
 
 namespace sim {
 namespace {
@@ -11,6 +12,10 @@ namespace {
 /// Slices are small, so that members reach many equal positions at which the checks compare them.
 constexpr std::uint64_t kSliceEntries = 6;
 constexpr std::uint64_t kSliceBytes = 400;  // at most so much of a read at once
+
+bool is_scrub(const raft::EntryPtr& entry) {
+  return entry->kind == raft::EntryKind::kCommand && storage::is_scrub(entry->payload);
+}
 
 }  // namespace
 
@@ -153,10 +158,12 @@ void ApplyWorker::serve_install(InstallWork& work) {
 }
 
 void ApplyWorker::serve_slice(ApplyWork& work) {
-  const std::size_t count =
+  const std::size_t most =
       std::min<std::size_t>(work.entries.size(), random_.between(1, kSliceEntries));
-  owed_ = count * behaviour_.request_cost;
-  const auto end = work.entries.begin() + static_cast<std::ptrdiff_t>(count);
+  // A scrub ends its slice.
+  const auto last = work.entries.begin() + static_cast<std::ptrdiff_t>(most - 1);
+  const auto end = std::find_if(work.entries.begin(), last, is_scrub) + 1;
+  owed_ = static_cast<Time>(end - work.entries.begin()) * behaviour_.request_cost;
   std::vector<raft::EntryPtr> entries(work.entries.begin(), end);
   const base::Ordinal log_ordinal = work.log_ordinal;
   work.entries.erase(work.entries.begin(), end);
@@ -190,6 +197,7 @@ void ApplyWorker::serve_slice(ApplyWork& work) {
       return completions_.fatal(swept.status());
     }
   }
+  if (is_scrub(entries.back())) queue_of_work_.emplace_front(FreezeWork{completions_.scrub});
   report_leases();
   completions_.applied(std::move(entries), std::move(replies).value(), machine_->position());
 }

@@ -24,6 +24,8 @@ struct ApplyCompletions {
   std::function<void(std::uint64_t, base::Result<kv::TransactionResult>, kv::Position)> read_done;
   std::function<void(raft::SnapshotMeta, kv::Position)> installed;
   std::function<void(std::vector<kv::LeaseChange>)> leases;
+  /// Gets the state right after a kv::Scrub.
+  std::function<void(kv::StateSnapshot)> scrub;
   std::function<void(const base::Status&)> fatal;
   /// For the checks: the replica has handed over these entries to be applied, so it takes them for
   /// committed.

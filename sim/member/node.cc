@@ -144,6 +144,9 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
   member.replica.cluster = log_disk_->identity().cluster;
   member.replica.tick_ms = kTickMs;
   member.replica.log_bytes = options_.log_bytes << (options_.uneven_logs ? 4 * (place_ % 3) : 0);
+  member.replica.scrub_every_ms = options_.scrub_every_ms;
+  if (options_.compacts_for_room) member.replica.first_retention = kv::kFirstRetention;
+  member.compact_when_full = options_.compacts_for_room;
   member.core = core;
   member.recovered = std::move(recovered);
   member.position = machine->position();

@@ -137,6 +137,8 @@ class Node : private server::Transport,
   void flush_state();
   /// From now on the state cannot be read. A running process may not notice at once.
   void spoil_state();
+  /// The next scrub of this process gives a wrong digest. Requires: running().
+  void spoil_next_scrub();
   /// While this is set, every read and write of the state fails, as if its disk were broken.
   void fail_state_disk(bool fails);
   /// Keeps a copy of the directory as it is now, for roll_back().
@@ -268,6 +270,7 @@ class Node : private server::Transport,
   /// the state or of its disk.
   base::Status judge_state(const base::Status& failure);
   void set_state_aside();
+  void scrub(kv::StateSnapshot frozen);
   void end_by_state(const base::Status& failure);
   void replace_old_program();
   void count_crash(const raft::CoreStatus& core);

@@ -13,8 +13,11 @@ namespace sim {
 // ---- Readings ----
 
 server::Room Node::room() const {
+  const bool is_filled_by_puts = options_.compacts_for_room && free_bytes_ < kReserveBytes;
   return {.free_bytes = free_bytes_,
           .reserve_bytes = kReserveBytes,
+          .is_low = is_filled_by_puts,
+          .is_filled_by_puts = is_filled_by_puts,
           .why_full = free_bytes_ < kReserveBytes ? "less room than the reserve" : ""};
 }
 
@@ -123,9 +126,37 @@ std::string Node::name_of(base::MemberId id) const {
   return "n" + std::to_string(number_of(id));
 }
 
+void Node::spoil_next_scrub() {
+  if (process_->digest == Process::Digest::kRight) process_->digest = Process::Digest::kNextIsWrong;
+}
+
+/// Some scrubs do not end, as if the next one were due.
+void Node::scrub(kv::StateSnapshot frozen) {
+  constexpr std::uint64_t kLateOneIn = 10;
+  kv::ScrubReading reading(std::move(frozen));
+  base::Result<bool> more = true;
+  if (random_.chance(kLateOneIn)) more = base::Status(base::Code::kOverloaded, "too late");
+  while (more.is_ok() && more.value()) more = reading.advance(options_.chunk_bytes);
+  server::ScrubbedEvent event{reading.index(), more.status(), {}};
+  if (more.is_ok()) {
+    surroundings_.journal->count("scrub");
+    event.digests = reading.digests();
+    if (process_->digest == Process::Digest::kNextIsWrong) {
+      process_->digest = Process::Digest::kWasWrong;
+      event.digests[random_.below(kv::kScrubRanges)] ^= random_.next() | 1;
+    }
+  }
+  take(std::move(event));
+}
+
 void Node::discard_state(const std::string& reason) {
-  surroundings_.journal->violation("node " + std::to_string(number_) +
-                                   " discards a sound state: " + reason);
+  if (process_->digest != Process::Digest::kWasWrong) {
+    return surroundings_.journal->violation("node " + std::to_string(number_) +
+                                            " discards a sound state: " + reason);
+  }
+  surroundings_.journal->count("state discarded after a scrub");
+  state_is_marked_ = lost_state_ = true;
+  end_later(kGrace, false);
 }
 
 void Node::fenced(const std::string& reason) {

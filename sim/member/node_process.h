@@ -17,6 +17,8 @@
 namespace sim {
 
 inline constexpr std::uint64_t kTickMs = 10;
+/// From a failed write to the end of the process. The server's watchdog allows this time.
+inline constexpr Time kGrace = 300 * kMillisecond;
 /// The reason of a spurious refusal (Options::spurious_refusals).
 inline constexpr char kNoRoomForAMoment[] = "no room for a moment";
 
@@ -40,6 +42,8 @@ struct Node::Process {
   std::uint64_t timers = 0;         // how often it was set; only the newest one counts
   std::uint64_t round_us = 0;       // when the last round of health reports began
   std::uint64_t apply_used_us = 0;  // processor time, of long entries only
+  enum class Digest : std::uint8_t { kRight, kNextIsWrong, kWasWrong };
+  Digest digest = Digest::kRight;
   bool state_failed = false;
   raft::CoreSummary summary;  // as it was after the last turn; only a turn changes it
   bool ending = false;        // the process will end by itself soon

@@ -12,8 +12,6 @@
 namespace sim {
 namespace {
 
-/// From a failed write to the end of the process. The server's watchdog allows this time.
-constexpr Time kGrace = 300 * kMillisecond;
 /// From SIGTERM to the end of the process.
 constexpr Time kDrain = 900 * kMillisecond;
 
@@ -201,6 +199,7 @@ ApplyCompletions Node::apply_completions() {
     surroundings_.journal->count("snapshot installed");
     complete(server::StateReplaced{std::move(snapshot), std::move(position)});
   };
+  completions.scrub = [this](kv::StateSnapshot frozen) { scrub(std::move(frozen)); };
   completions.fatal = [this](const base::Status& status) { end_by_state(status); };
   return completions;
 }

@@ -17,7 +17,7 @@ std::string_view name_of(Fault fault) {
       "roll-back",     "replace",        "new-leaders", "hang-truncations",
       "rivals",        "late-answers",   "lose-vote",   "lose-flushes",
       "spoil-state",   "fail-state",     "new-member",  "orphan",
-      "aim-at-change", "little-room",    "long-entry"};
+      "aim-at-change", "little-room",    "long-entry",  "wrong-digest"};
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
@@ -129,6 +129,9 @@ static void draw_deployment(std::uint64_t seed, Options& options) {
   if (watches.chance(3)) options.watched = watches.next();
   if (base::Random cpu(seed ^ 0x726976616c73u); cpu.chance(4))
     options.cpu_rivals = cpu.between(4, 7);
+  base::Random upkeep(seed ^ 0x75706b656570u);
+  if (upkeep.chance(2)) options.scrub_every_ms = upkeep.between(500, 3000);
+  options.compacts_for_room = upkeep.chance(2);
   base::Random volumes(seed ^ 0x766f6c756d6573u);
   if (volumes.chance(6)) options.late_volumes = volumes.between(200, 2000) * kMillisecond;
 }

@@ -67,8 +67,9 @@ enum class Fault : std::uint8_t {
   kAimAtChange,  // the members change, and other faults follow right on the steps of that change
   kLittleRoom,   // some volumes have less free space than the reserve, until healed
   kLongEntry,    // applying waits until healed, but uses the CPU meanwhile
+  kWrongDigest,  // the next scrub of a member finds another state than those of the others
 };
-inline constexpr std::size_t kFaults = 39;
+inline constexpr std::size_t kFaults = 40;
 std::string_view name_of(Fault fault);
 
 /// How the cluster goes on after a run that ended well. The next generation begins with what the
@@ -181,6 +182,10 @@ struct Options {
   bool observers = true;
   /// Each loop waits so many times as long for the CPU as it runs (server/loop/cpu_wait.h).
   std::uint64_t cpu_rivals = 0;
+  std::uint64_t scrub_every_ms = 0;  // 0: never
+  /// The cluster begins with the default retention policy, so a leader compacts its history once
+  /// puts have filled the volumes.
+  bool compacts_for_room = false;
   /// A node with a new directory claims its place, as with --auto-join. No operator replaces its
   /// old one, unless that still runs.
   bool claims = false;
