@@ -26,8 +26,7 @@ Cluster::Cluster(EventQueue& queue, Journal& journal, Checks& checks, const Opti
                     [this](std::size_t to, std::size_t from, const std::string& rows) {
                       node(to).receive_rows(node(from).id(), rows);
                     },
-                .link_up = [this](std::size_t at,
-                                  std::size_t peer) { node(at).link_up(node(peer).id()); },
+                .link_up = [this](std::size_t at, std::size_t peer) { link_up(at, peer); },
                 .link_down = [this](std::size_t at,
                                     std::size_t peer) { node(at).link_down(node(peer).id()); },
                 .number_of = [](base::MemberId id) { return number_of(id); }}) {
@@ -69,6 +68,13 @@ std::unique_ptr<Node> Cluster::make_node(std::size_t number,
     }
     return lanes;
   };
+  surroundings.refusing = [this](base::MemberId id) {
+    std::vector<base::MemberId> refusing;
+    for (const auto& each : nodes_) {
+      if (each->id() != id && each->refuses(id)) refusing.push_back(each->id());
+    }
+    return refusing;
+  };
   surroundings.noted = [this](std::size_t noted, std::string_view what) {
     if (noted_) noted_(noted, what);
   };
@@ -85,6 +91,12 @@ void Cluster::claim_places() {
     for (const auto& asked : nodes_)
       if (asked->leads()) asked->claim(claimant->id(), claimant->incarnation());
   }
+}
+
+void Cluster::link_up(std::size_t at, std::size_t peer) {
+  if (const auto generation = node(peer).generation(); generation && options_.handshakes)
+    node(at).hear_generation(node(peer).id(), *generation);
+  node(at).link_up(node(peer).id());
 }
 
 bool Cluster::has_twin(std::size_t number) const {

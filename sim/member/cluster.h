@@ -68,6 +68,7 @@ class Cluster {
   void exchange_nodes();
   void deliver(std::size_t to, raft::Message message);
   void claim_places();
+  void link_up(std::size_t at, std::size_t peer);
   bool may_copy();
   void ended(std::size_t number);
   void restart_after(std::size_t number, Time down);

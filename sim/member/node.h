@@ -70,6 +70,10 @@ struct NodeSurroundings {
   std::function<void(raft::Message)> send;
   std::function<void(base::MemberId to, const std::string& rows)> send_rows;
   std::function<std::vector<raft::BulkLane>()> lanes = [] { return std::vector<raft::BulkLane>(); };
+  /// The running members that have seen this one removed, and so refuse its certificate.
+  std::function<std::vector<base::MemberId>(base::MemberId)> refusing = [](base::MemberId) {
+    return std::vector<base::MemberId>();
+  };
   /// Told of each trace event by its kind, and "condition" when the node finds one that stands.
   std::function<void(std::size_t node, std::string_view what)> noted;
   /// Told when the process has ended by itself.
@@ -167,6 +171,12 @@ class Node : private server::Transport,
   void receive_rows(base::MemberId from, std::string rows);
   void link_up(base::MemberId peer);
   void link_down(base::MemberId peer);
+  /// The peer has told its generation, in the answer to a dial.
+  void hear_generation(base::MemberId peer, std::uint64_t generation);
+  /// Nothing: no process runs, or its directory is empty.
+  std::optional<std::uint64_t> generation() const;
+  /// Whether its process has seen that member removed, and not added again.
+  bool refuses(base::MemberId member) const;
 
   // Clients call these, and each call takes the pipeline. `answer` is called once, unless the
   // process ends before. Require: running().
@@ -260,6 +270,8 @@ class Node : private server::Transport,
   /// Sets the timer for the next turn, by the clock of this node.
   void sleep(std::uint32_t ms);
   void wake_by_timer();
+  void hear_other_cluster(raft::Message message);
+  void follow_removals(const raft::CoreStatus& core);
   void tick_door();
   void end_later(Time delay, bool orderly);
   void end_process();

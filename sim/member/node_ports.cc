@@ -33,6 +33,8 @@ server::RoundReadings Node::read_round() const {
   server::RoundReadings round;
   round.apply = {.used_us = process_->apply_used_us};
   round.scheduler = {boot_us() / 1000, ran_ns, ran_ns * options_.cpu_rivals};
+  round.refusing = surroundings_.refusing(id());
+  if (!round.refusing.empty()) surroundings_.journal->count("certificate refused");
   return round;
 }
 
@@ -50,6 +52,10 @@ server::OwnReading Node::read_self(const server::ReplicaStatus&, std::uint64_t) 
 // ---- Effects ----
 
 void Node::send(raft::Message message) {
+  if (process_->is_superseded) {
+    surroundings_.journal->violation("node " + std::to_string(number_) +
+                                     " sends although it knows of a newer generation");
+  }
   // A running installation ends soon after a pull is sent. So a snapshot sometimes replaces the log
   // while the member waits for entries that continue the old one.
   constexpr Time kRoundTrip = 3 * kMillisecond;
@@ -117,7 +123,17 @@ void Node::trace(const raft::TraceEvent& event) {
   }
 }
 
+void Node::follow_removals(const raft::CoreStatus& core) {
+  if (core.configuration.joint() || core.configuration_index > core.commit) return;
+  process_->removed.merge(std::exchange(process_->members, {}));
+  for (const base::MemberId member : core.configuration.ids()) {
+    process_->members.insert(member);
+    process_->removed.erase(member);
+  }
+}
+
 void Node::publish(server::LoopStatus status, bool) {
+  if (options_.handshakes) follow_removals(status.replica.core);
   process_->conditions = std::move(status.observer.conditions);
   process_->pipeline->publish(std::move(status.replica));
 }

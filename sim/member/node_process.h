@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,8 @@ struct Node::Process {
   std::uint64_t apply_used_us = 0;  // processor time, of long entries only
   enum class Digest : std::uint8_t { kRight, kNextIsWrong, kWasWrong };
   Digest digest = Digest::kRight;
+  std::set<base::MemberId> members, removed;  // by the committed configurations that it has seen
+  bool is_superseded = false;                 // a member has told it of a newer generation
   bool state_failed = false;
   raft::CoreSummary summary;  // as it was after the last turn; only a turn changes it
   bool ending = false;        // the process will end by itself soon

@@ -123,6 +123,8 @@ void Node::receive(raft::Message message) {
   // The sender does not know yet that this node is another member now.
   if (message.to != id()) return surroundings_.journal->count("message to a member that is gone");
   post([this, message = std::move(message)]() mutable {
+    constexpr std::uint64_t kStrangerOneIn = 100;
+    if (options_.handshakes && random_.chance(kStrangerOneIn)) hear_other_cluster(message);
     turn([&] {
       const server::Reception reception = process_->member->take(message);
       if (reception == server::Reception::kTaken) surroundings_.checks->heard(place_, message);
@@ -130,6 +132,33 @@ void Node::receive(raft::Message message) {
         surroundings_.journal->count("entries dropped for lack of room");
     });
   });
+}
+/// A member of another cluster has the same id as the sender, and a much later term.
+void Node::hear_other_cluster(raft::Message message) {
+  const base::ClusterId own = process_->member->replica().expected_cluster();
+  if (!own) return;
+  message.cluster = base::ClusterId(~own.value);
+  message.term = base::Term(summary().term.value + 1000);
+  surroundings_.journal->count("message of another cluster");
+  turn([&] { process_->member->take(message); });
+  if (summary().term >= message.term)
+    surroundings_.journal->violation("node " + std::to_string(number_) + " hears another cluster");
+}
+void Node::hear_generation(base::MemberId peer, std::uint64_t generation) {
+  post([this, peer, generation] {
+    const auto own = this->generation();
+    if (!own || *own >= generation || status().core.configuration.find(peer) == nullptr) return;
+    turn([&] {
+      process_->member->take(server::SupersededEvent{generation, name_of(peer)});
+      process_->is_superseded = true;
+    });
+  });
+}
+std::optional<std::uint64_t> Node::generation() const {
+  return running() ? process_->member->generation().own() : std::nullopt;
+}
+bool Node::refuses(base::MemberId member) const {
+  return running() && !paused_ && process_->removed.contains(member);
 }
 void Node::receive_rows(base::MemberId from, std::string rows) {
   take(server::RowsEvent{from, std::move(rows)});

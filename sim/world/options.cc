@@ -132,6 +132,7 @@ static void draw_deployment(std::uint64_t seed, Options& options) {
   base::Random upkeep(seed ^ 0x75706b656570u);
   if (upkeep.chance(2)) options.scrub_every_ms = upkeep.between(500, 3000);
   options.compacts_for_room = upkeep.chance(2);
+  options.handshakes = base::Random(seed ^ 0x68616e6473u).chance(2);
   base::Random volumes(seed ^ 0x766f6c756d6573u);
   if (volumes.chance(6)) options.late_volumes = volumes.between(200, 2000) * kMillisecond;
 }

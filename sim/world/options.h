@@ -186,6 +186,9 @@ struct Options {
   /// The cluster begins with the default retention policy, so a leader compacts its history once
   /// puts have filled the volumes.
   bool compacts_for_room = false;
+  /// Members learn of a newer generation when they dial, and of their removal by a refused
+  /// certificate. Members of another cluster call them, too.
+  bool handshakes = false;
   /// A node with a new directory claims its place, as with --auto-join. No operator replaces its
   /// old one, unless that still runs.
   bool claims = false;
