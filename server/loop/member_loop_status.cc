@@ -75,15 +75,20 @@ void MemberLoop::refuse_stores_for_others(LoopStatus& status) {
     listed.insert(listed.begin(), full);
 }
 
-/// This member is `full` from the first of its two causes to the end of the last: its own volume,
-/// and those of the others.
+/// The journal has one cause of `full` at a time. This member's own volume goes before those of the
+/// others.
 void MemberLoop::condition_changed(const health::Condition& condition, bool stands) {
   has_news_ = true;
-  if (condition.kind == health::ConditionKind::kFull && condition.subject == self_) {
-    own_full_stands_ = stands;
-    if (full_for_others_) return;
-  }
+  const bool is_own_full =
+      condition.kind == health::ConditionKind::kFull && condition.subject == self_;
+  const bool takes_turns = is_own_full && std::exchange(own_full_stands_, stands) != stands &&
+                           full_for_others_.has_value();
+  if (takes_turns && stands) ports_.member->condition_changed(*full_for_others_, false);
   ports_.member->condition_changed(condition, stands);
+  if (takes_turns && !stands) {
+    full_for_others_->since_ms = now_ms();
+    ports_.member->condition_changed(*full_for_others_, true);
+  }
 }
 
 /// A member with a full disk still takes in what a leader sends, and so does one that fails to
