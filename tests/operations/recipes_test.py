@@ -30,7 +30,7 @@ class Recipes(Operated):
         super().setUp()
         self.environment.update(
             no_proxy="*", PYTHONPATH=str(ROOT / "examples/etcd"), PYTHONDONTWRITEBYTECODE="1", HOLDFAST_TIMEOUT="30s",
-            ETCD=f"http://{self.addresses['n1']['etcd']}",
+            ETCDCTL_ENDPOINTS=",".join(at["etcd"] for at in self.addresses.values()),
             HOLDFAST_ENDPOINTS=",".join(at["client"] for at in self.addresses.values()))
         self.start_all()
 
@@ -61,13 +61,13 @@ class Recipes(Operated):
     def test_each_event_is_counted_once(self):
         # Each script alone counts some events, and both count the first four.
         events = {"sh": [0, 0, 1, 2, 3, 4, 5], "python": [0, 1, 1, 2, 3, 6, 7]}
-        runs = [self.begin("counter", *command("A counter that counts once", language), f"order {event}")
+        runs = [self.begin("counter", *command("A counter that counts once", language), f"order-{event}")
                 for language in LANGUAGES for event in events[language]]
         self.assertEqual([run.wait(PATIENCE_S) for run in runs], [0] * len(runs), self.log("counter"))
         self.assertEqual(self.do("holdfast", "get", "count"), "8\n")
 
-    def test_the_configuration_follows_its_key_across_a_restart(self):
-        self.program("reload", "cat config.toml >>reloads")
+    def test_the_configuration_follows_its_key_across_a_failed_reload_and_a_restart(self):
+        self.program("reload", "cat config.toml >>reloads; grep -qv b config.toml")
         for language in LANGUAGES:
             with self.subTest(language):
                 (self.folder / "reloads").write_text("")
