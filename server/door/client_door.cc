@@ -9,9 +9,9 @@
 #include "base/excerpt.h"
 #include "base/text.h"
 #include "base/wire_names.h"
-#include "net/open_call.h"
 #include "net/password.h"
 #include "schema/members_codec.h"
+#include "schema/open_call.h"
 #include "schema/status_codec.h"
 #include "server/door/published_status.h"
 #include "server/door/submit.h"
@@ -82,7 +82,7 @@ Status switch_fault(Shared& shared, schema::Holdfast::FaultParams::Reader params
 
 /// The capability of one connection. KJ may destroy it after the door, because it cancels the calls
 /// of a connection in a later turn of the event loop. So it checks whether the door still exists.
-class ClientDoor::Capability final : public net::Cancellable<schema::Holdfast> {
+class ClientDoor::Capability final : public schema::Cancellable<schema::Holdfast> {
  public:
   Capability(std::shared_ptr<const Parts*> door, std::function<Status()> become_client,
              std::shared_ptr<kj::Canceler> calls, Caller caller,

@@ -33,7 +33,7 @@ struct SnapshotExports::Export {
   bool begun = false;              // the disk thread has the source
 };
 
-class SnapshotExports::Capability final : public net::Cancellable<schema::Snapshot> {
+class SnapshotExports::Capability final : public schema::Cancellable<schema::Snapshot> {
  public:
   Capability(std::shared_ptr<SnapshotExports*> owner, std::uint64_t id)
       : owner_(std::move(owner)), id_(id) {}

@@ -12,8 +12,8 @@
 
 #include "base/status.h"
 #include "kv/types.h"
-#include "net/open_call.h"
 #include "schema/client.capnp.h"
+#include "schema/open_call.h"
 #include "server/door/state_threads.h"
 #include "server/pipeline/caller.h"
 #include "server/status/shared.h"
@@ -42,7 +42,7 @@ class SnapshotExports {
   /// Any thread may call it. It passes the value to done() on the door thread.
   using Post = std::function<void(SnapshotExportDone)>;
   using Opening =
-      net::OpenCall<schema::Holdfast::SnapshotParams, schema::Holdfast::SnapshotResults, true>;
+      schema::OpenCall<schema::Holdfast::SnapshotParams, schema::Holdfast::SnapshotResults, true>;
 
   /// `shared` and the object behind `post` outlive this.
   SnapshotExports(const Shared& shared, StateThreads state, Post post);
@@ -61,7 +61,7 @@ class SnapshotExports {
  private:
   class Capability;
   struct Export;
-  using Reading = net::OpenCall<schema::Snapshot::ReadParams, schema::Snapshot::ReadResults>;
+  using Reading = schema::OpenCall<schema::Snapshot::ReadParams, schema::Snapshot::ReadResults>;
 
   base::Status admit() const;
   void freeze(Opening call, Caller caller);

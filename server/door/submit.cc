@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "kv/size.h"
-#include "net/open_call.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/open_call.h"
 #include "schema/status_codec.h"
 #include "server/door/wire.h"
 
@@ -15,8 +15,10 @@ namespace {
 
 using base::Code;
 using base::Status;
-using SubmitCall = net::OpenCall<schema::Holdfast::SubmitParams, schema::Holdfast::SubmitResults>;
-using LeasesCall = net::OpenCall<schema::Holdfast::LeasesParams, schema::Holdfast::LeasesResults>;
+using SubmitCall =
+    schema::OpenCall<schema::Holdfast::SubmitParams, schema::Holdfast::SubmitResults>;
+using LeasesCall =
+    schema::OpenCall<schema::Holdfast::LeasesParams, schema::Holdfast::LeasesResults>;
 
 constexpr std::uint32_t kSubmitTimeoutMs = 5000, kLeasesTimeoutMs = 1000;
 

@@ -16,7 +16,7 @@ using base::Result;
 using base::Status;
 using kv::Revision;
 
-class WatchHub::Capability final : public net::Cancellable<schema::WatchStream> {
+class WatchHub::Capability final : public schema::Cancellable<schema::WatchStream> {
  public:
   Capability(std::shared_ptr<WatchHub*> owner, std::uint64_t number)
       : owner_(std::move(owner)), number_(number) {}
@@ -53,7 +53,7 @@ class WatchHub::Capability final : public net::Cancellable<schema::WatchStream> 
   }
 
  private:
-  using AddCall = net::OpenCall<schema::WatchStream::AddParams, schema::WatchStream::AddResults>;
+  using AddCall = schema::OpenCall<schema::WatchStream::AddParams, schema::WatchStream::AddResults>;
 
   /// Adds a watch to the stream. If the client cancels this call, the watch begins all the same. It
   /// ends with `cancel` or with the stream.

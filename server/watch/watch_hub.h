@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "etcd/watch_feed.h"
-#include "net/open_call.h"
 #include "schema/client.capnp.h"
+#include "schema/open_call.h"
 #include "server/pipeline/caller.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
@@ -76,7 +76,8 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   using Doubts = std::function<bool(const kv::Author& author, bool from_now)>;
   using WatchContext =
       capnp::CallContext<schema::Holdfast::WatchParams, schema::Holdfast::WatchResults>;
-  using EventsCall = net::OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;
+  using EventsCall =
+      schema::OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;
 
   /// `pull` asks the apply thread for changes. The owner passes the answer to pulled().
   /// `wants_tick`: tick() is due soon, even if the hub was idle.

@@ -1,6 +1,6 @@
 // OpenCall: a Cap'n Proto call that is answered some time after its method has returned, for
 // example once the write is applied. It makes sure that nobody writes into the results of a call
-// that has ended. Runs on the thread of its net::Loop.
+// that has ended. Runs on the thread of the call.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include <kj/async.h>
 #include <kj/exception.h>
 
-namespace net {
+namespace schema {
 
 /// The base of each capability whose methods use OpenCall. With it a client can cancel a call. From
 /// Cap'n Proto 1.0 on, the capability allows that, and no longer the call.
@@ -117,4 +117,4 @@ class OpenCall {
   std::shared_ptr<std::function<void()>> given_up_;
 };
 
-}  // namespace net
+}  // namespace schema
