@@ -42,12 +42,26 @@ Simulation::Simulation(std::uint64_t seed, Options options, Time begin, const In
       managed_(workload_, options_.managed_clients),
       succession_(cluster_, checks_, journal_, options_.limits, ~seed) {
   checks_.ledger().on_lease_ended([this](base::LeaseId lease) { holders_.lease_ended(lease); });
-  checks_.ledger().on_write([this](const kv::Write& write) { managed_.committed(write); });
+  checks_.ledger().on_write([this](const kv::Write& write) {
+    managed_.committed(write);
+    if (write.transaction.by.own) note_own_write(write.transaction);
+  });
   for (std::size_t i = 0; i < options_.clients; ++i) {
     clients_.push_back(std::make_unique<Client>(workload_, i + 1));
   }
   checks_.allow_for(options_.slowest.round_trip);
   if (from != nullptr) inherit(*from);
+}
+
+/// A leader compacts by itself only if volumes have run short of room.
+void Simulation::note_own_write(const kv::Transaction& transaction) {
+  for (const kv::Operation& each : transaction.then) {
+    const auto* compact = std::get_if<kv::CompactOperation>(&each);
+    if (compact == nullptr) continue;
+    if (!options_.compacts_for_room || !journal_.counts().contains("volume short of room"))
+      journal_.violation("a leader has compacted the history without need");
+    workload_.compacted = std::max(workload_.compacted, compact->revision);
+  }
 }
 
 void Simulation::start() {

@@ -103,6 +103,7 @@ class Simulation {
   void await_write_after(Time healed_at);
   Time time_to_copy() const;
   /// Lets all worlds but the first and the last begin while faults happen.
+  void note_own_write(const kv::Transaction& transaction);
   void plan_worlds();
   void write_in_the_last_world();
   static std::uint64_t seed_of_next(std::uint64_t seed) {

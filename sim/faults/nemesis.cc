@@ -381,6 +381,7 @@ void Nemesis::hang_truncations() {
 void Nemesis::fill_volumes() {
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (random_.chance(2)) continue;
+    journal_.count("volume short of room");
     cluster_.node(i).set_free_bytes(random_.below(Node::kReserveBytes));
     heal_later(kLong, [this, i] { cluster_.heal(i); });
   }

@@ -12,7 +12,8 @@ std::vector<PlannedFault> plan_faults(const Options& options, std::uint64_t seed
   base::Random random(seed);
   Time at = 0;
   for (std::uint64_t number = options.first_fault;; ++number) {
-    at += options.fault_gap.draw(random);
+    // Without a calm beginning, the first fault should come before the first commit.
+    at += options.fault_gap.draw(random) / (options.calm == 0 && number == 1 ? 4 : 1);
     if (at >= options.fault_time) return planned;
     const Fault fault = live[random.below(live.size())];
     const std::uint64_t own = random.next();

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "kv/history_sampler.h"
+#include "kv/scrub.h"
 #include "sim/member/node.h"
 #include "sim/member/node_process.h"
 
@@ -184,13 +184,16 @@ void Node::refused(const raft::Message&, server::GenerationFence&) {
   surroundings_.journal->count("message of another generation refused");
 }
 
-/// As the disk thread does it, a failure gives an empty sample.
+/// A state in memory has no files to sample, so the result is drawn. Mostly, old versions fill it.
 void Node::sample_history() {
-  process_->apply->freeze([this](kv::StateSnapshot frozen) {
-    kv::HistorySampler sampler(std::move(frozen));
-    base::Result<bool> more = true;
-    while (more.is_ok() && more.value()) more = sampler.advance();
-    take(more.is_ok() ? sampler.usage() : kv::HistoryUsage());
+  process_->apply->freeze([this](const kv::StateSnapshot& frozen) {
+    const base::Revision from = frozen.position.compacted;
+    const std::uint64_t old_bytes = random_.chance(4) ? 0 : kReserveBytes;
+    take(kv::HistoryUsage{
+        .compacted = from,
+        .older_half = base::Revision(from.value + (frozen.position.revision - from) / 2),
+        .old_bytes = old_bytes,
+        .churn_bytes = old_bytes});
   });
 }
 

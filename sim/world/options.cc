@@ -75,6 +75,8 @@ void enter_worlds(base::Random& random, Options& options) {
   options.client_timeout.high += 4 * write;
   options.back_off.high += write / 4;
   options.managed_timeout += 4 * write;
+  // The members converge only in a moment in which no entry is under way.
+  if (options.scrub_every_ms != 0) options.scrub_every_ms += 4 * write / kMillisecond;
   const Speeds first = slowest(options.worlds.front());
   options.calm += 4 * first.round_trip + 6 * first.fsync;
   // Faults come further apart, or no election would end between them.
@@ -161,8 +163,8 @@ static void draw_operator(base::Random random, Length length, Options& options) 
   options.managed_holders = random.below(options.holders + 1);
   options.member_stays_away = random.chance(4);
   options.clock_stays_wrong = random.chance(4);
-  // The faults begin before the cluster has formed.
-  if (random.chance(10)) options.calm = 0;
+  // The faults begin before the cluster has formed. Only a reckless seed may lose data then.
+  if (random.chance(options.reckless ? 3 : 10)) options.calm = 0;
 }
 
 static void aim_at_live_faults(Options& options) {
