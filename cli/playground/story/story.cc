@@ -24,7 +24,8 @@ bool is_same(const lab::Standing& a, const lab::Standing& b) {
 
 bool is_told(const JournalEvent& event) {
   return event.what == base::event::kStalled || event.what == base::event::kHandedOver ||
-         event.what == base::event::kSteppedDown || event.what == base::event::kBecamePreCandidate ||
+         event.what == base::event::kSteppedDown ||
+         event.what == base::event::kBecamePreCandidate ||
          event.what == base::event::kBecameCandidate;
 }
 

@@ -106,7 +106,7 @@ class Story {
   std::uint64_t leader_term_ = 0;      // of the newest election
   std::uint64_t leader_hit_ms_ = 0;    // the first fault of that leader; 0: it had none
   std::optional<JournalEvent> asked_;  // the first pre-vote since the last election or healing
-  std::uint64_t agreed_ms_ = 0;  // when its member last became a candidate
+  std::uint64_t agreed_ms_ = 0;        // when its member last became a candidate
   std::vector<Fault> faults_;
   std::optional<Burst> burst_;  // of the newest incident
   Pauses pauses_;
