@@ -57,6 +57,12 @@ bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
 
 std::uint32_t Observer::idle_ms() const {
   if (in_pool_ || schedule_.deadline_us() <= turned_us_) return 0;
+  // A loop that sleeps can miss its own pauses, which then look like a slow network.
+  if (std::ranges::any_of(findings_, [](const Finding& each) {
+        return each.condition.kind == health::ConditionKind::kSlow &&
+               each.condition.stage == health::Stage::kNetwork;
+      }))
+    return 0;
   return static_cast<std::uint32_t>((schedule_.deadline_us() - turned_us_ + 999) / 1000);
 }
 
@@ -257,7 +263,11 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   // Appends that wait for a known reason say nothing else.
   if (peer.back_us == now_us || health::holds_up_appends(first.row)) peer.hindered_us = now_us;
   const health::LinkView* back = first.row.find(options_.self);
-  if (peer.hindered_us == now_us || (back != nullptr && back->silent_ms > timeouts_.fresh_ms))
+  // It may have dropped appends until it sent the first row without that condition.
+  const bool has_held_up =
+      std::exchange(peer.holds_up_appends, health::holds_up_appends(first.row));
+  if (has_held_up || peer.hindered_us == now_us ||
+      (back != nullptr && back->silent_ms > timeouts_.fresh_ms))
     meter_.forget_appends(from);
   // A restart is no pause of the peer. Nor is the time for which this row may have lain unread.
   if (std::exchange(peer.epoch, first.row.epoch) != first.row.epoch) {

@@ -217,7 +217,8 @@ class Observer {
     std::uint64_t agreed_epoch = 0;  // of its process in agreement_
     std::shared_ptr<base::DurationHistogram> all_trips =
         std::make_shared<base::DurationHistogram>();
-    bool carries_copy = false;  // a first snapshot fills the link, so round trips say nothing
+    bool holds_up_appends = false;  // by its last row
+    bool carries_copy = false;      // a first snapshot fills the link, so round trips say nothing
   };
   struct Finding {
     health::Condition condition;
