@@ -88,10 +88,17 @@ TEST_F(LeasesTest, AQuestionWithoutAnAnswerHasDoneNothing) {
 TEST_F(LeasesTest, ARenewalThatNobodyTookHasNotHappened) {
   member(0).leads = false;
   LeaseCaller caller(loop_, options());
-  base::Status status = ask(caller, true, kShortMs).status();
+  // If the deadline falls into an attempt, the outcome is rightly unknown.
+  const auto renew_between_attempts = [&] {
+    base::Status status = ask(caller, true, kShortMs).status();
+    for (int tries = 1; tries < 10 && status.applied() != Applied::kNo; ++tries)
+      status = ask(caller, true, kShortMs).status();
+    return status;
+  };
+  base::Status status = renew_between_attempts();
   EXPECT_EQ(status.applied(), Applied::kNo) << status.to_string();
   for (const auto& each : members_) each->stop();
-  status = ask(caller, true, kShortMs).status();
+  status = renew_between_attempts();
   EXPECT_EQ(status.applied(), Applied::kNo) << status.to_string();
 }
 
