@@ -229,6 +229,8 @@ TEST_F(EtcdDifferential, TheSameCallsGiveTheSameReplies) {
     EXPECT_GT(met[what], calls() / 1000) << what;
 }
 
+// etcd 3.4 answers a change of the members before its Raft knows that the change was applied. It
+// drops another change that arrives in between, and never answers it. So a put follows each change.
 TEST_F(EtcdDifferential, RareAndWrongRequests) {
   expect_the_same(R"(
     kv/put {"key":"YQ==","value":"eg=="}
@@ -251,7 +253,9 @@ TEST_F(EtcdDifferential, RareAndWrongRequests) {
     kv/txn {"compare":[{"key":"eg==","version":-1,"result":"NOT_EQUAL"}]}
     cluster/member/add {"peerURLs":["nonsense"]}
     cluster/member/remove {"ID":1}
+    kv/put {"key":"YQ==","value":"eg=="}
     cluster/member/promote {"ID":1}
+    kv/put {"key":"YQ==","value":"eg=="}
     cluster/member/update {"ID":1,"peerURLs":["http://127.0.0.1:1"]}
     maintenance/transfer-leadership {"targetID":1})");
 }
