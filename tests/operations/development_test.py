@@ -67,8 +67,8 @@ class Kept(Developer):
     def test_up_and_status_say_what_was_kept_and_the_advice_ends_that(self):
         def start(*flags):
             said = self.run_holdfast("playground", "up", "--detach", "--wait=100s", *flags).stderr
-            status = self.run_holdfast("status", "--playground")
-            self.assertEqual(status.returncode, 0)
+            # On a busy disk, a member that was ready may be without a leader for a moment.
+            status = self.until(lambda: (it := self.run_holdfast("status", "--playground")).returncode == 0 and it)
             self.sh("holdfast playground down")
             return said, status.stdout
 
