@@ -159,6 +159,7 @@ void Node::scrub(kv::StateSnapshot frozen) {
     event.digests = reading.digests();
     if (process_->digest == Process::Digest::kNextIsWrong) {
       process_->digest = Process::Digest::kWasWrong;
+      surroundings_.checks->gave_wrong_digest(id());
       event.digests[random_.below(kv::kScrubRanges)] ^= random_.next() | 1;
     }
   }
@@ -166,7 +167,9 @@ void Node::scrub(kv::StateSnapshot frozen) {
 }
 
 void Node::discard_state(const std::string& reason) {
-  if (process_->digest != Process::Digest::kWasWrong) {
+  // A learner believes the voters, also if there is only one.
+  if (process_->digest != Process::Digest::kWasWrong &&
+      !surroundings_.checks->may_be_wrong(status().core.configuration.voters)) {
     return surroundings_.journal->violation("node " + std::to_string(number_) +
                                             " discards a sound state: " + reason);
   }

@@ -231,12 +231,10 @@ TEST(Seeds, WholeOnesAreLongAndFull) {
 // options are drawn differently; replace them then.
 TEST(Seeds, ThatFailedOncePass) {
   const std::uint64_t seeds[] = {
-      11818,   // It gave three claims the time of one.
-      101743,  // It let a disk fall back to a time when its member was the only voter.
-      111362,  // It expected a pull of entries that a tiny cache had dropped.
+      910274, 910351,  // It gave the only voter a wrong digest, and blamed a learner.
   };
   for (const std::uint64_t seed : seeds) {
-    const Options options = draw_options(seed, draw_nodes(seed));
+    const Options options = draw_options(seed, draw_nodes(seed), Length::kShort, Worlds::kMixed);
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
