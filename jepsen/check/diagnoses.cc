@@ -85,6 +85,20 @@ bool may_lack_majority(const DiagnosedRun& run, const Diagnosis& said) {
   return 2 * unheard.size() >= run.members;
 }
 
+/// Whether the faults together can leave this member without a majority that it hears and that has
+/// room.
+bool may_lack_room(const DiagnosedRun& run, const Diagnosis& said) {
+  std::set<std::string> out;
+  for (const InjectedFault& each : run.faults) {
+    if (each.from_ms > said.from_ms || !(can_silence(each) || truth_of(each).must.contains("full")))
+      continue;
+    if (each.other.empty() || is_about(said, each))
+      out.insert(each.member == said.member ? each.other : each.member);
+  }
+  out.erase("");
+  return 2 * out.size() >= run.members;
+}
+
 /// The consequences that a fault may have at the member of which `said` speaks.
 Causes consequences_at(const DiagnosedRun& run, const InjectedFault& fault, const Diagnosis& said) {
   const Hinders hinders = truth_of(fault).hinders;
@@ -98,8 +112,7 @@ Causes consequences_at(const DiagnosedRun& run, const InjectedFault& fault, cons
   if (hinders == Hinders::kMessages && may_lack_majority(run, said))
     all.insert({"no-quorum", "isolated"});
   // A leader refuses puts, and says so of itself, if the members with room are no majority.
-  if (fault.kind == "fill-disk" && said.observer == said.member &&
-      2 * run.faults.size() >= run.members)
+  if (fault.kind == "fill-disk" && said.observer == said.member && may_lack_room(run, said))
     all.insert("full");
   if (fault.kind == "skew-clock" && run.faults.size() > 1) all.insert("no-agreed-time");
   return all;

@@ -10,6 +10,7 @@
 //   hit.
 // - `catching-up` if a log or a link of this member or of the leader is hit.
 // - `no-quorum` and `isolated` where the faults can silence a majority.
+// - `full` that a member says of itself, where those that it hears and that have room are too few.
 // - `dead` for a member that nobody hears. Its peers cannot tell; `status` says `unheard`.
 // - `slow` at either end of a slow link, and `gray` for a member that hears nobody.
 // - `all-slow` while the world and the load are slow.

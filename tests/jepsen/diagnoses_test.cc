@@ -59,6 +59,23 @@ TEST(Diagnoses, AConsequenceNeedsAFaultThatCanHaveItAtThatMember) {
   EXPECT_EQ(if_listed("no-quorum", "n3"), "");
 }
 
+TEST(Diagnoses, AMemberWithRoomIsFullOnlyWithoutAMajorityThatHasRoom) {
+  const auto beside = [](const InjectedFault& second, const char* observer = "n3") {
+    DiagnosedRun run = truly_diagnosed();
+    run.faults = {{"fill-disk", "n1", "", 10'000, 20'000}, second};
+    run.faults[0].above_threshold = run.faults[1].above_threshold = false;
+    run.diagnoses.clear();
+    return if_also_said({observer, "full", "n3", "", 12'000, 12'000}, run);
+  };
+  EXPECT_EQ(beside({"fill-disk", "n2", "", 11'000, 20'000}), "");
+  EXPECT_EQ(beside({"kill", "n2", "", 11'000, 20'000}), "");
+  EXPECT_EQ(beside({"kill", "n2", "", 11'000, 20'000}, "n1"), "false") << "said by another";
+  EXPECT_EQ(beside({"kill", "n2", "", 13'000, 20'000}), "false") << "not yet";
+  EXPECT_EQ(beside({"kill", "n1", "", 11'000, 20'000}), "false") << "the same member";
+  EXPECT_EQ(beside({"slow-disk", "n2", "", 11'000, 20'000}), "false");
+  EXPECT_EQ(beside({"cut", "n1", "n2", 11'000, 20'000}), "false");
+}
+
 TEST(Diagnoses, ABackgroundCauseMustClear) {
   DiagnosedRun run = truly_diagnosed();
   run.background["all-slow/network"] = {.until_ms = 30'000, .longest_ms = 5000};
