@@ -197,6 +197,37 @@ TEST_F(Observers, NothingIsFoundAfterALinkHasHealed) {
   }
 }
 
+/// The leader hears that the follower has room again some time after it has sent the append.
+TEST_F(Observers, AnAppendThatAFullFollowerHasDroppedSaysNothingOfTheNetwork) {
+  leads(1);
+  for (std::uint64_t sent_after_ms = 0; sent_after_ms < 100; sent_after_ms += 10) {
+    member(2).status.full_reason = member(3).status.full_reason = "0 MiB are free";
+    run_ms(2000 - now_ms() % 100);
+    member(2).status.full_reason = member(3).status.full_reason = "";
+    run_ms(sent_after_ms);
+    append(900);
+    run_ms(2000);
+  }
+  EXPECT_EQ(member(1).stages, "");
+  EXPECT_EQ(member(1).ever, (std::set<std::string>{"full 2", "full 3"}));
+}
+
+/// A loop that sleeps can miss its own pauses, which the others then take for a slow network.
+TEST_F(Observers, NoLoopSleepsWhileANetworkIsSuspected) {
+  const auto sleepers = [&] {
+    run_ms(150 - now_ms() % 100);  // to the middle of a round
+    return std::ranges::count_if(members_, [](auto& each) { return each->observer.idle_ms() > 0; });
+  };
+  EXPECT_EQ(sleepers(), 3);
+  late_ = {MemberId(2)};
+  run_ms(5000);
+  ASSERT_TRUE(member(1).standing.contains("slow 2"));
+  EXPECT_EQ(sleepers(), 0);
+  late_.clear();
+  run_ms(20'000);
+  EXPECT_EQ(sleepers(), 3);
+}
+
 TEST_F(Observers, BytesThatMakeNoSenseChangeNothing) {
   const std::string good = encode_rows({});
   member(1).observer.receive(MemberId(2), "abc", now_us_);
