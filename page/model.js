@@ -8,7 +8,7 @@ const BUCKET = SECOND / 10; // each column of the chart
 const SPAN = 20 * SECOND; // how far back the chart goes at most
 /// Clients write all the time, so a pause that is longer than this has a reason.
 const LONG_PAUSE = 0.12 * SECOND;
-/// Writes count as slow until none has been slow for so long.
+/// Writes count as slow until most have been fast for so long.
 const STAYS_SLOW = 2 * SECOND;
 /// A log whose commit index has not moved for so long stands still.
 const STANDS = 0.6 * SECOND;
@@ -16,7 +16,9 @@ const STANDS = 0.6 * SECOND;
 const LONELY = ["no-leader", "no-quorum", "isolated"];
 
 /// Since when leader and faults have been the same, and whether writes are slow with them.
-const new_pace = (stamp, since) => ({ stamp, since, is_slow: false, slow_at: 0, paused_at: -Infinity });
+/// `fast`: by how many the fast writes since `slow_at` outnumber the slow ones.
+const new_pace = (stamp, since) =>
+  ({ stamp, since, is_slow: false, slow_at: 0, fast: 0, paused_at: -Infinity });
 
 class Model {
   constructor({ members, names, clients, read_only = false, time_scale = 1 }) {
@@ -198,7 +200,8 @@ class Model {
     ++bucket.writes;
     bucket.slowest = Math.max(bucket.slowest, took);
     if (this.waited(at, bucket)) this.pace.paused_at = at;
-    if (took > this.long_pause / 2) this.pace.slow_at = at;
+    this.pace.fast += took > this.long_pause / 2 ? -1 : 1;
+    if (this.pace.fast < 0) Object.assign(this.pace, { slow_at: at, fast: 0 });
     this.last_write = at;
   }
   /// Returns whether the pause is long with the present leader and faults. A single such pause does
@@ -207,7 +210,7 @@ class Model {
     const { pace, last_write, long_pause } = this;
     if (at - last_write > long_pause) bucket.slowest = Math.max(bucket.slowest, at - last_write);
     if (at - Math.max(last_write, pace.since) <= long_pause) return false;
-    pace.slow_at = at;
+    Object.assign(pace, { slow_at: at, fast: 0 });
     pace.is_slow ||= this.is_slowed() || at - pace.paused_at < STAYS_SLOW * this.time_scale;
     return true;
   }

@@ -53,7 +53,14 @@ async function watch(t, browser, options = {}) {
   return page;
 }
 
-const says = (page, words) => page.locator("#sentence").filter({ hasText: words }).waitFor();
+async function says(page, words) {
+  try {
+    await page.locator("#sentence").filter({ hasText: words }).waitFor();
+  } catch (error) {
+    error.sentence = await page.locator("#sentence").textContent();
+    throw error;
+  }
+}
 const tells = (page, words) =>
   page.locator("#story li").filter({ hasText: words }).first().waitFor();
 /// Draws a line between two points of the ring, which are given in percent of its size.

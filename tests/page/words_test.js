@@ -242,6 +242,19 @@ test("with slow disks the headline is steady, and speaks of no election", () => 
   }
 });
 
+test("a few slow writes among many fast ones do not keep writes slow", () => {
+  const model = new page.Model(CLUSTER);
+  const after = (ms, ...took_ms) => {
+    const writes = took_ms.map((took) => [ms * 1000, took * 1000]);
+    model.frame({ ...frame(ms * 1000, members(FIVE, "n1")), faults: [], writes });
+    return sentence(model);
+  };
+  for (const ms of [1000, 1200, 1400]) after(ms, 200);
+  for (let ms = 1450; ms < 5000; ms += 50) assert.match(after(ms, 80, 80, 10), /^Writes are slow/);
+  for (let ms = 5000; ms < 7500; ms += 50) after(ms, 80, 10, 10, 10);
+  assert.match(sentence(model), /^All is well/);
+});
+
 test("an election is announced only while nobody leads", () => {
   const model = new page.Model(CLUSTER);
   const faults = [fault("hang-disk", "n1")];
