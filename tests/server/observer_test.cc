@@ -202,13 +202,13 @@ TEST_F(Observers, AnAppendThatAFullFollowerHasDroppedSaysNothingOfTheNetwork) {
   leads(1);
   for (std::uint64_t sent_after_ms = 0; sent_after_ms < 100; sent_after_ms += 10) {
     member(2).status.full_reason = member(3).status.full_reason = "0 MiB are free";
-    run_ms(2000 - now_ms() % 100);
+    run_ms(2000 - now_ms() % 100 + sent_after_ms);
     member(2).status.full_reason = member(3).status.full_reason = "";
-    run_ms(sent_after_ms);
     append(900);
-    run_ms(2000);
+    for (const SeenRow& seen : member(2).observer.report(now_us_).rows) {
+      for (const health::LinkView& link : seen.row.links) EXPECT_EQ(link.append.now_ms, 0);
+    }
   }
-  EXPECT_EQ(member(1).stages, "");
   EXPECT_EQ(member(1).ever, (std::set<std::string>{"full 2", "full 3"}));
 }
 
