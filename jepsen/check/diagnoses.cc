@@ -73,28 +73,29 @@ bool is_about(const Diagnosis& said, const InjectedFault& fault) {
                              : is_hit(said.member) && is_hit(said.other);
 }
 
-/// Whether the faults together can leave this member without a majority that it hears.
-bool may_lack_majority(const DiagnosedRun& run, const Diagnosis& said) {
-  std::set<std::string> unheard;
+/// The members that the faults of one sort can take from this member. "" is the member itself.
+std::set<std::string> lost_members(const DiagnosedRun& run, const Diagnosis& said,
+                                   bool (*counts)(const InjectedFault&)) {
+  std::set<std::string> lost;
   for (const InjectedFault& each : run.faults) {
-    if (each.from_ms > said.from_ms || !can_silence(each)) continue;
-    if (each.other.empty() && each.member == said.member) return true;
-    if (each.other.empty() || is_about(said, each))
-      unheard.insert(each.member == said.member ? each.other : each.member);
+    if (each.from_ms <= said.from_ms && counts(each) &&
+        (each.other.empty() || is_about(said, each)))
+      lost.insert(each.member == said.member ? each.other : each.member);
   }
-  return 2 * unheard.size() >= run.members;
+  return lost;
 }
 
-/// Whether the faults together can leave this member without a majority that it hears and that has
-/// room.
+/// Whether the faults together can leave this member without a majority that it hears.
+bool may_lack_majority(const DiagnosedRun& run, const Diagnosis& said) {
+  const std::set<std::string> unheard = lost_members(run, said, can_silence);
+  return unheard.contains("") || 2 * unheard.size() >= run.members;
+}
+
+/// Whether they can leave it without a majority that it hears and that has room.
 bool may_lack_room(const DiagnosedRun& run, const Diagnosis& said) {
-  std::set<std::string> out;
-  for (const InjectedFault& each : run.faults) {
-    if (each.from_ms > said.from_ms || !(can_silence(each) || truth_of(each).must.contains("full")))
-      continue;
-    if (each.other.empty() || is_about(said, each))
-      out.insert(each.member == said.member ? each.other : each.member);
-  }
+  std::set<std::string> out = lost_members(run, said, [](const InjectedFault& each) {
+    return can_silence(each) || truth_of(each).must.contains("full");
+  });
   out.erase("");
   return 2 * out.size() >= run.members;
 }
