@@ -100,12 +100,14 @@ class Checks {
   /// A node answered a linearizable read from its state at the index `applied`. `committed`:
   /// ledger().last() when the client asked.
   void read(std::size_t node, base::Index applied, base::Index committed);
-  /// A fault has falsified a digest of this member's state.
-  void gave_wrong_digest(base::MemberId member) { wrong_digests_.insert(member); }
-  /// Whether such a fault has hit a majority. No two wrong digests are equal, so only a single
-  /// voter can be one.
-  bool may_be_wrong(const std::vector<raft::Member>& voters) const {
-    return voters.size() == 1 && wrong_digests_.contains(voters[0].id);
+  /// A fault has falsified a digest of this member's state in the scrub at this index.
+  void gave_wrong_digest(base::MemberId member, base::Index scrub) {
+    wrong_digests_.emplace(member, scrub);
+  }
+  /// Whether such a fault has hit a majority in this scrub. No two wrong digests are equal, so only
+  /// a single voter can be one.
+  bool may_be_wrong(const std::vector<raft::Member>& voters, base::Index scrub) const {
+    return voters.size() == 1 && wrong_digests_.contains({voters[0].id, scrub});
   }
 
   /// A member answered a write with this reply.
@@ -210,7 +212,7 @@ class Checks {
   };
   /// By commit index. Each is kept until the ledger has its entries.
   std::map<base::Index, Decision> decisions_;
-  std::set<base::MemberId> wrong_digests_;
+  std::set<std::pair<base::MemberId, base::Index>> wrong_digests_;
   base::Index highest_commit_;
   base::Term newest_term_;  // the highest term in which a node was seen to lead
   Time newest_since_ = 0;

@@ -157,9 +157,10 @@ void Node::scrub(kv::StateSnapshot frozen) {
   if (more.is_ok()) {
     surroundings_.journal->count("scrub");
     event.digests = reading.digests();
+    process_->scrubbed = reading.index();
     if (process_->digest == Process::Digest::kNextIsWrong) {
       process_->digest = Process::Digest::kWasWrong;
-      surroundings_.checks->gave_wrong_digest(id());
+      surroundings_.checks->gave_wrong_digest(id(), reading.index());
       event.digests[random_.below(kv::kScrubRanges)] ^= random_.next() | 1;
     }
   }
@@ -169,7 +170,7 @@ void Node::scrub(kv::StateSnapshot frozen) {
 void Node::discard_state(const std::string& reason) {
   // A learner believes the voters, also if there is only one.
   if (process_->digest != Process::Digest::kWasWrong &&
-      !surroundings_.checks->may_be_wrong(status().core.configuration.voters)) {
+      !surroundings_.checks->may_be_wrong(status().core.configuration.voters, process_->scrubbed)) {
     return surroundings_.journal->violation("node " + std::to_string(number_) +
                                             " discards a sound state: " + reason);
   }

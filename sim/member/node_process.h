@@ -45,6 +45,7 @@ struct Node::Process {
   std::uint64_t apply_used_us = 0;  // processor time, of long entries only
   enum class Digest : std::uint8_t { kRight, kNextIsWrong, kWasWrong };
   Digest digest = Digest::kRight;
+  base::Index scrubbed;                       // the last scrub that it has finished
   std::set<base::MemberId> members, removed;  // by the committed configurations that it has seen
   bool is_superseded = false;                 // a member has told it of a newer generation
   bool state_failed = false;
