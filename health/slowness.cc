@@ -7,7 +7,6 @@
 namespace health {
 namespace {
 
-constexpr double kWorseByMs = 2;
 /// A write that takes so long is slow, even if nobody does better.
 constexpr double kSlowAnywhereMs = 100;
 constexpr std::uint64_t kLoadBytes = 1000;  // a second; probes alone log less

@@ -12,8 +12,8 @@
 
 namespace health {
 
-/// A cost that is so many times another is clearly worse.
-inline constexpr double kTimesWorse = 1.5;
+/// A cost is clearly worse than another if it is so many times that, and higher by so much.
+inline constexpr double kTimesWorse = 1.5, kWorseByMs = 2;
 
 /// Where followers wait for the CPU, a leader waits more often: it has more to do. So it may be
 /// worse by so many times their waits. Measured under overload, and beside twenty busy processes.

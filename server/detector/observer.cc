@@ -13,6 +13,9 @@ using base::MemberId;
 /// Packed, such a report fits into 1,200 bytes with a heartbeat. That of five members is smaller.
 constexpr std::size_t kMaxJoinedBytes = 900;
 constexpr double kLateLoopMs = 10;
+/// Periodic pauses can fall between all reports of an idle member. So its loop stays awake for one
+/// in so many rounds, and then for as long as it is late.
+constexpr std::uint64_t kAwakeOneIn = 30;
 
 health::SwimOptions swim_options(std::uint32_t time_scale) {
   health::SwimOptions options;
@@ -56,13 +59,7 @@ bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
 }
 
 std::uint32_t Observer::idle_ms() const {
-  if (in_pool_ || schedule_.deadline_us() <= turned_us_) return 0;
-  // A loop that sleeps can miss its own pauses, which then look like a slow network.
-  if (std::ranges::any_of(findings_, [](const Finding& each) {
-        return each.condition.kind == health::ConditionKind::kSlow &&
-               each.condition.stage == health::Stage::kNetwork;
-      }))
-    return 0;
+  if (in_pool_ || stays_awake_ || schedule_.deadline_us() <= turned_us_) return 0;
   return static_cast<std::uint32_t>((schedule_.deadline_us() - turned_us_ + 999) / 1000);
 }
 
@@ -94,6 +91,8 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   count_stops(now_us, core);
   judge_cost(now_us, core);
   if (doubts_a_loop()) compares_loops_until_us_ = now_us + scaled_us(3 * kEveryMs);
+  stays_awake_ = sequence_ % kAwakeOneIn == 0 || measured_.delays.cpu.usual_ms >= kLateLoopMs ||
+                 has_late_link();
   schedule_.sent(now_us, clock_ms_ * 1000,
                  !(had_writes && measured_.links.log_bytes > 0) && is_quiet());
 }
@@ -112,6 +111,16 @@ bool Observer::doubts_a_loop() const {
     const health::Row& row = each.second.row;
     return row.cpu_wait >= kCoreWait || row.delays.cpu.usual_ms >= kLateMs ||
            health::pause_ms(row) >= kLateLoopMs;
+  });
+}
+
+/// A loop that sleeps misses its own pauses, but the messages that arrive in them are late. So both
+/// ends of a late link stay awake, before anybody blames the network.
+bool Observer::has_late_link() const {
+  const double late_ms = health::kWorseByMs * options_.time_scale;
+  return std::ranges::any_of(peers_, [&](const auto& each) {
+    const auto distance_ms = matrix_.shortest_trip_ms(options_.self, each.first);
+    return distance_ms && each.second.trips.delay().usual_ms > *distance_ms + late_ms;
   });
 }
 

@@ -230,6 +230,7 @@ class Observer {
 
   bool is_quiet() const;
   bool doubts_a_loop() const;
+  bool has_late_link() const;
   std::uint64_t scaled_us(std::uint64_t ms) const { return ms * 1000 * options_.time_scale; }
   bool is_fresh(const health::Matrix::Known& known, std::uint64_t now_us) const {
     return known.age_ms(now_us / 1000) <= timeouts_.fresh_ms;
@@ -297,6 +298,7 @@ class Observer {
   std::uint64_t turned_us_ = 0;
   std::uint64_t sleeps_until_us_ = 0;
   std::uint64_t compares_loops_until_us_ = 0;
+  bool stays_awake_ = false;  // until the next round
   std::uint64_t clock_ms_ = 0;
   health::ClockState clock_state_ = health::ClockState::kUnknown;
   std::uint64_t clock_since_us_ = 0;    // since when clock_state_ holds, with a majority heard

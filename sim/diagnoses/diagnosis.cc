@@ -49,6 +49,9 @@ constexpr auto kRecipes = std::to_array<Recipe>({
     {"lossy", "lossy @ --loss ", 2, 30, "%"},
 });
 
+/// Pauses of about a heartbeat interval are the easiest to sleep through.
+constexpr Recipe kLightStarving{"starve", "starve @ --share ", 30, 60};
+
 /// Members have equal machines and equal work.
 constexpr auto kSharedRecipes = std::to_array<Recipe>({
     {"shared-slow-flush", "fault @ slow-state-sync delay=", 3, 20, "s"},
@@ -65,7 +68,14 @@ std::uint64_t draw_strength(base::Random& random, std::uint64_t low, std::uint64
   return random.between(from, std::min(2 * from, high));
 }
 
-enum class Draw : std::uint8_t { kFaults, kStutter, kFullLinks, kRestore, kNewMember };
+enum class Draw : std::uint8_t {
+  kFaults,
+  kIdleStarved,
+  kStutter,
+  kFullLinks,
+  kRestore,
+  kNewMember
+};
 
 Draw draw_of(std::uint64_t seed) {
   const std::uint64_t lot = base::Random(seed ^ 0x73636f7265u).below(40);
@@ -77,6 +87,7 @@ Options equal_world(base::Random& random, std::size_t nodes, Draw draw) {
   Options options;
   options.nodes = nodes;
   options.clients = std::array<std::size_t, 3>{0, 2, 8}[random.below(3)];
+  if (draw == Draw::kIdleStarved) options.clients = 0;
   options.holders = options.watchers = options.writers = options.readers = 0;
   options.look_into_disks = false;
   options.chunk_bytes = 64 << 10;
@@ -95,9 +106,9 @@ Options equal_world(base::Random& random, std::size_t nodes, Draw draw) {
 
 class DiagnosisRun {
  public:
-  DiagnosisRun(std::uint64_t seed, std::size_t nodes, bool trace)
+  DiagnosisRun(std::uint64_t seed, std::size_t nodes, Draw draw, bool trace)
       : random_(seed ^ 0x646961676e6f7365u),
-        draw_(draw_of(seed)),
+        draw_(draw),
         options_(equal_world(random_, nodes, draw_)),
         simulation_(seed, options_),
         steps_(simulation_) {
@@ -118,6 +129,7 @@ class DiagnosisRun {
     simulation_.run_until(4 * kSecond + slack);
     watch(2 * kSecond);
     if (draw_ == Draw::kFaults) inject_faults();
+    if (draw_ == Draw::kIdleStarved) starve();
     if (draw_ == Draw::kStutter) stutter();
     if (draw_ == Draw::kFullLinks) fill_links();
     const Time named =
@@ -210,6 +222,11 @@ class DiagnosisRun {
     }
     if (faults == 0 && !random_.chance(3))
       share(kSharedRecipes[random_.below(kSharedRecipes.size())]);
+  }
+
+  void starve() {
+    watch(random_.below(2 * kSecond));
+    inject(kLightStarving);
   }
 
   /// A member stands still again and again, as on an overbooked host.
@@ -412,11 +429,16 @@ class DiagnosisRun {
 }  // namespace
 
 DiagnosisSeed run_diagnosis(std::uint64_t seed, std::size_t nodes, bool trace) {
-  if (const Draw draw = draw_of(seed); draw == Draw::kRestore || draw == Draw::kNewMember) {
+  const Draw draw = draw_of(seed);
+  if (draw == Draw::kRestore || draw == Draw::kNewMember) {
     return run_first_copy(draw == Draw::kRestore ? FirstCopy::kRestore : FirstCopy::kNewMember,
                           seed, nodes, trace);
   }
-  return DiagnosisRun(seed, nodes, trace).run();
+  return DiagnosisRun(seed, nodes, draw, trace).run();
+}
+
+DiagnosisSeed run_idle_starving(std::uint64_t seed, std::size_t nodes) {
+  return DiagnosisRun(seed, nodes, Draw::kIdleStarved, false).run();
 }
 
 }  // namespace sim

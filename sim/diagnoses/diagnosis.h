@@ -28,5 +28,7 @@ struct DiagnosisSeed {
 
 /// `trace`: prints every event.
 DiagnosisSeed run_diagnosis(std::uint64_t seed, std::size_t nodes, bool trace = false);
+/// The same for a case that few seeds draw: there are no clients, and one member has a CPU quota.
+DiagnosisSeed run_idle_starving(std::uint64_t seed, std::size_t nodes);
 
 }  // namespace sim

@@ -213,13 +213,16 @@ TEST_F(Observers, AnAppendThatAFullFollowerHasDroppedSaysNothingOfTheNetwork) {
 }
 
 /// A loop that sleeps can miss its own pauses, which the others then take for a slow network.
-TEST_F(Observers, NoLoopSleepsWhileANetworkIsSuspected) {
+TEST_F(Observers, BothEndsOfALateLinkStayAwakeBeforeAnybodyIsBlamed) {
   const auto sleepers = [&] {
     run_ms(150 - now_ms() % 100);  // to the middle of a round
     return std::ranges::count_if(members_, [](auto& each) { return each->observer.idle_ms() > 0; });
   };
   EXPECT_EQ(sleepers(), 3);
   late_ = {MemberId(2)};
+  run_ms(700);
+  EXPECT_EQ(sleepers(), 0);
+  for (auto& each : members_) EXPECT_TRUE(each->observer.conditions().empty());
   run_ms(5000);
   ASSERT_TRUE(member(1).standing.contains("slow 2"));
   EXPECT_EQ(sleepers(), 0);

@@ -22,6 +22,13 @@ TEST_P(Diagnoses, AreTrueCompleteAndClear) {
   }
 }
 
+TEST(IdleMembers, NameTheirOwnPausesAndNotTheNetwork) {
+  for (std::uint64_t seed = 1; seed <= effort(200); ++seed) {
+    const DiagnosisSeed result = run_idle_starving(seed, draw_usual_nodes(seed));
+    EXPECT_EQ(result.violations, std::vector<std::string>()) << seed << ": " << result.about;
+  }
+}
+
 TEST(Scorecard, CountsWhatWasFalseMissedAndLate) {
   DiagnosisSeed seed;
   seed.run.members = 3;
